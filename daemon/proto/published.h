@@ -10,6 +10,7 @@ inline constexpr std::string_view chosen = "Chosen";               // kept, and 
 inline constexpr std::string_view start_problem = "StartProblem";  // the result of review()
 inline constexpr std::string_view failed_check = "FailedCheck";    // in maintenance
 inline constexpr std::string_view waiting = "Waiting";             // with progress: why the start takes long
+inline constexpr std::string_view unreachable = "Unreachable";     // the last check of a disk got no answer
 
 }  // namespace holdfast::published_name
 

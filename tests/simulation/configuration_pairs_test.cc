@@ -3,6 +3,7 @@
 
 #include "core/commands/tests/random_configuration.h"
 #include "model/relations/parallel.h"
+#include "model/relations/relations.h"
 #include "model/state/group_state.h"
 #include "simulation/administrator.h"
 
@@ -54,12 +55,24 @@ class ConfigurationPair {
     world_.run(Duration::seconds(1));
   }
 
+  // A follower that has never been online does not move its leader.
+  void move_leaders_of_new_followers(const core::Configuration& wanted) {
+    for (const auto& [name, settings] : wanted.groups) {
+      const core::Tree& tree = administrator_.tree();
+      const std::string leader = core::failover::leader_of(tree, name);
+      if (leader == name || tree.get(core::group_path(name), core::group::HasRun)) continue;
+      administrator_.command(fmt::format("GROUP_MOVE {} -", leader));
+      world_.run(Duration::seconds(1));
+    }
+  }
+
   void live_with(const core::Configuration& wanted) {
     administrator_.apply(wanted);
     ASSERT_NO_FATAL_FAILURE(await("the configuration is applied", [&] {
       return core::difference(core::configuration_of(administrator_.tree()), wanted).empty();
     }));
     command_all(wanted, "GROUP_ONLINE", " force");
+    move_leaders_of_new_followers(wanted);
     const auto online = [&] {
       return all_resources_are(core::ResourceState::online) && world_.groups_online();
     };

@@ -180,8 +180,11 @@ class DailyHistory final : public Driver {
     for (int id = 1; id <= world_.nodes(); ++id) world_.machine(id).cannot_start.insert(app);
     command("RESOURCE_SET " + app + " - RestartAction=2");
     command("RESOURCE_FAIL " + app + " -");
-    await("the failure", [&] { return value(group, "Failed") != 0 && node_of(base) == 0; });
+    await("the failure", [&] { return value(group, "Failed") != 0; });
     world_.run(Duration::seconds(1));
+    expect(node_of(base) != 0 || value(group, "Failed") == 0,
+           "the failed group has stopped a working resource");
+    await("the failure", [&] { return value(group, "Failed") != 0; });
     command("RESOURCE_ONLINE " + base + " -");
     const int node = std::max(node_of(base), 1);
     world_.machine(node).cannot_start.erase(app);

@@ -45,7 +45,6 @@ class MixedHistory final : public Driver {
   struct Preview {
     api::Forecast forecast;
     TruthfulRule::Before before;
-    bool has_returned_node = false;
     uint64_t failovers = 0;
   };
   // The events since the cluster was last at rest.
@@ -210,7 +209,9 @@ class MixedHistory final : public Driver {
     undisturbed_.causes.stopping_node = 0;
     quiet_since_ = now();
     // Without the array, the nodes cannot regroup before their leases expire.
-    if (phase_.has_fault && now() < array_returns_ + harmless_pause) disturb_until(array_returns_);
+    // A disk that must stop does not wait for the array either.
+    if (now() < array_returns_ + (phase_.has_fault ? harmless_pause : Duration()))
+      disturb_until(array_returns_);
   }
 
   void disturb_until(Instant end) {
@@ -244,20 +245,13 @@ class MixedHistory final : public Driver {
     if (is_predictable()) answer = query(world_.any_member(), std::move(request));
     begin_event(is_fault);
     if (answer && answer->has_forecast() && world_.any_member() != 0)
-      phase_.preview =
-          Preview{answer->forecast(), truthful_.record(), has_returned_node(), count_failovers()};
+      phase_.preview = Preview{answer->forecast(), truthful_.record(), count_failovers()};
   }
 
   uint64_t count_failovers() const {
     uint64_t count = 0;
     for (const auto& [name, group] : services_.groups()) count += group.failovers;
     return count;
-  }
-
-  bool has_returned_node() {
-    return std::ranges::any_of(population_, [&](int node) {
-      return services_.is_up(node) && services_.uptime(node) < settling_time;
-    });
   }
 
   std::set<int> nodes_stopped_by(const Command& command) {
@@ -383,18 +377,7 @@ class MixedHistory final : public Driver {
       return (difference = truthful_.compare(preview.forecast, preview.before)).empty();
     };
     if (run_until(agrees, reaction_max) || !is_sound()) return;
-    report("Truthful: whatif " + kind_of_wrong_preview(preview), difference);
-  }
-
-  std::string kind_of_wrong_preview(const Preview& preview) {
-    if (!preview.has_returned_node) return "predicts another node";
-    if (failback_.has_rival()) return "predicts a failback that a group with ApartFrom prevents";
-    if (failback_.has_competitor())
-      return "predicts a failback that another failback of the same class prevents";
-    const bool separates = std::ranges::any_of(
-        services_.groups(), [](const auto& entry) { return !entry.second.avoids.empty(); });
-    return separates ? "predicts another node for a separation after a node returns"
-                     : "predicts another node";
+    report("Truthful: whatif predicts another node", difference);
   }
 
   // Waits until every service that could run does so, and no program has started or stopped for `quiet`.
@@ -459,7 +442,12 @@ class MixedHistory final : public Driver {
     for (const char* target : {"quorum", "1", "2"}) (void)world_.act(fmt::format("freeze {} {}", target, ms));
     const Duration length = Duration::milliseconds(ms);
     array_returns_ = std::max(array_returns_, now() + length);
-    if (length > harmless_pause || phase_.has_fault) disturb_until(array_returns_ + Duration::seconds(10));
+    // The nodes wait out a pause that they share, but only if no configured node is missing.
+    const bool is_whole = std::ranges::count_if(population_, [&](int node) {
+                            return services_.is_up(node);
+                          }) == services_.configured_nodes();
+    const Duration tolerated = is_whole && phase_.events == 1 ? Duration::seconds(290) : harmless_pause;
+    if (length > tolerated || phase_.has_fault) disturb_until(array_returns_ + Duration::seconds(10));
   }
 
   void begin_storm() {

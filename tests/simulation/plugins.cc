@@ -170,6 +170,8 @@ class Disk final : public Simulated {
       monitor_.around().disk_acquired(*target_, machine().id, name_, context.generation());
     logins_ = machine().disk(*target_)->logins();
     host_.publish("Device", device);
+    host_.publish_if_set("Unreachable", "");
+    good_at_ = uptime_now();
     up();
     return std::string();
   }
@@ -187,7 +189,10 @@ class Disk final : public Simulated {
   Status is_alive() override {
     if (luns_.empty()) return fail(ErrorCode::not_found, "it is not reserved");
     const Status verified = disk::verify(*luns_.front(), own_, type_, command_limit);
-    return verified || verified.error().code != ErrorCode::conflict ? Status{} : verified;
+    host_.publish_if_set("Unreachable", verified ? "" : "1");
+    if (verified) good_at_ = uptime_now();
+    const bool is_lost = !verified && verified.error().code == ErrorCode::conflict;
+    return is_lost || uptime_now() - good_at_ >= Duration::seconds(45) ? verified : Status();
   }
 
  private:
@@ -199,6 +204,7 @@ class Disk final : public Simulated {
   scsi::ReservationType type_{};
   disk::Luns luns_;
   uint64_t logins_ = 0;  // of the kernel's session, at the start
+  Instant good_at_;
 };
 
 // Runs on either disk. The record and the superblocks are tested in daemon/resources/md-mirror and in the

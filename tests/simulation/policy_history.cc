@@ -341,7 +341,8 @@ class PolicyHistory final : public Driver {
     if (dice < 72) return kill_monitor(id);
     if (dice < 74) return skip_a_week();
     if (dice < 81) return set_wanted(group, !group.wanted);
-    if (dice < 85) return command("RESOURCE_OFFLINE " + side + " -");
+    // In a failed group, the command would begin a repair.
+    if (dice < 85 && !group.failed) return command("RESOURCE_OFFLINE " + side + " -");
     if (dice < 90) {
       group.possible = {id, any_node()};
       return command("RESOURCE_SET " + side + " - PossibleOwners=" + node_names(group.possible));

@@ -27,7 +27,8 @@ bool Model::permitted(const Group& group, int id) const {
 
 bool Model::has_neighbour(const Group& group, int id) const {
   return group.apart && std::any_of(groups.begin(), groups.end(), [&](const Group& other) {
-           return &other != &group && other.apart && (other.heading != 0 ? other.heading : other.owner) == id;
+           return &other != &group && other.apart && (other.wanted || other.runs) &&
+                  (other.heading != 0 ? other.heading : other.owner) == id;
          });
 }
 
@@ -86,6 +87,11 @@ int Model::failback_target(const Group& group, double slack) const {
   return 0;
 }
 
+// The mixed histories check which nodes a retry must use.
+bool Model::may_be_retried_on(const Group& group, int id) const {
+  return group.failed && group.failovers < group.failover_threshold && can_take(group, id);
+}
+
 bool Model::could_start(const Group& group) const {
   return group.wanted && !group.runs && nodes.at(group.owner).up && now >= group.down_until &&
          !waits_for_preferred(group) && (group.started || permitted(group, group.owner));
@@ -112,6 +118,8 @@ void Model::node_leaves(int id, bool crashed, bool counted) {
 void Model::node_returns(int id) {
   nodes[id].up = true;
   nodes[id].back_since = now;
+  for (Group& group : groups)
+    if (group.failed && group.owner == id) group.down_until = now;
   for (Group& group : groups)
     if (group.failback && prefers(group, id) &&
         (!nodes[group.owner].up || rank(group, id) < rank(group, group.owner)))
@@ -170,7 +178,17 @@ void Model::advance(double time) {
 
 std::string Model::check_owner(Group& group, int to) const {
   if (group.move_to != 0) return to == group.move_to ? "" : "ignores the administrator's choice";
-  if (waits_for_preferred(group)) return "does not wait for a preferred owner";
+  // When both groups of the class move at once, the result depends on the order of the decisions.
+  const bool has_competitor = std::ranges::any_of(groups, [&](const Group& other) {
+    return &other != &group && group.apart && other.apart &&
+           (other.heading != other.owner || now < other.owned_since + tolerance);
+  });
+  if (waits_for_preferred(group) && !(has_competitor && prefers(group, to)))
+    return "does not wait for a preferred owner";
+  if (!must_leave(group) && group.cold_until == 0 && may_be_retried_on(group, to)) {
+    ++group.failovers;
+    return "";
+  }
   // The decision may precede the end of a veto by a moment.
   if (const auto veto = group.vetoes.find(group.owner); veto != group.vetoes.end() && !group.started &&
                                                         std::abs(now - veto->second) < tolerance &&
@@ -181,12 +199,10 @@ std::string Model::check_owner(Group& group, int to) const {
     ++group.failbacks;
     return "";
   }
+  // An offline group takes no room, so the other group of its class may get the same node.
+  if (has_competitor && !group.wanted) return "";
   if (!can_take(group, to)) return "moves to a node that cannot take it";
-  // When both groups of the class move at once, the result depends on the order of the decisions.
-  for (const Group& other : groups)
-    if (&other != &group && group.apart && other.apart &&
-        (other.heading != other.owner || now < other.owned_since + tolerance))
-      return "";
+  if (has_competitor) return "";
   const Node& owner = nodes.at(group.owner);
   const auto best =
       best_nodes(group, group.fails_over || (!owner.up && owner.crashed && group.cold_until == 0));

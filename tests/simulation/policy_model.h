@@ -100,6 +100,7 @@ class Model {
   bool waits_for_preferred(const Group& group) const;
   bool must_leave(const Group& group) const;
   int failback_target(const Group& group, double slack) const;
+  bool may_be_retried_on(const Group& group, int id) const;
   bool could_start(const Group& group) const;
   std::string check_owner(Group& group, int to) const;
 };

@@ -62,7 +62,7 @@ bool Model::suits(size_t group, int node) const {
   const Group& own = groups[group];
   if (!up.contains(node) || !own.possible.contains(node)) return false;
   if (const auto rival = static_cast<size_t>(own.apart_from);
-      own.apart_from >= 0 && should_run(rival) && owner(root(rival)) == node)
+      own.apart_from >= 0 && (should_run(rival) || programs(rival, node) != 0) && owner(root(rival)) == node)
     return false;
   return std::ranges::all_of(own.required,
                              [&](size_t other) { return !groups[other].parallel || runs_for(other, node); });
@@ -179,6 +179,7 @@ std::string Model::unfinished_instance(size_t group, int node) const {
   const Group& own = groups[group];
   if (tree()->exists("groups/" + name_on(group, node)) != own.possible.contains(node))
     return fmt::format("the instances of {} do not match its possible owners", own.name);
+  if (value(group, node, "Failed") != 0 && programs(group, node) == 1) return {};  // It keeps what works.
   const bool is_due = suits(group, node) && should_run(group, node);
   return programs(group, node) == (is_due ? 2 : 0)
              ? ""
@@ -190,17 +191,21 @@ std::string Model::unfinished_group(size_t group) const {
   if (value(group, 0, "MoveTo") != 0) return own.name + " is moving";
   const size_t leader = root(group);
   const int node = node_running(group, 1);
-  const bool may_run = should_run(group) && std::ranges::all_of(own.required, [&](size_t other) {
-                         return groups[other].parallel || runs_for(other, 0);
-                       });
+  // A failed group keeps the program that works.
+  const bool has_failed = value(group, 0, "Failed") != 0;
+  const bool may_run =
+      (has_failed ? node != 0 : should_run(group)) && std::ranges::all_of(own.required, [&](size_t other) {
+        return groups[other].parallel || runs_for(other, 0);
+      });
   if (node != 0) {
     if (!may_run || !suits(group, node) || owner(leader) != node) return own.name + " must not run there";
-    return programs(group, node) == 2 ? "" : own.name + " runs only in part";
+    return programs(group, node) == (has_failed ? 1 : 2) ? "" : own.name + " runs only in part";
   }
   for (int id = 1; id <= world_.nodes() && may_run; ++id) {
     if (suits(group, id) && (leader == group || owner(leader) == id) && (owner(group) == id || is_open(id)))
       return fmt::format("{} could run on node {}", own.name, id);
-    if (leader != group && should_run(leader) && is_free_for_all(leader, id))
+    if (leader != group && value(group, 0, "HasRun") != 0 && should_run(leader) &&
+        is_free_for_all(leader, id))
       return fmt::format("{} could run on node {} together with its leader", own.name, id);
   }
   return {};

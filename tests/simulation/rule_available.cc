@@ -68,6 +68,13 @@ bool AvailableRule::could_take_unit(const Group& group, int node) const {
 
 bool AvailableRule::could_run(const Group& group, int node) const {
   if (!services_.permits(group, node) || services_.is_broken(group, node)) return false;
+  // A program that works is not stopped for a second attempt on the same node.
+  if (node != group.owner && group.tried_on.contains(node) &&
+      std::ranges::any_of(services_.groups(), [&](const auto& entry) {
+        return &services_.root(entry.second) == &services_.root(group) &&
+               services_.has_program_on(entry.second, group.owner);
+      }))
+    return false;
   if (const Group& leader = services_.root(group); &leader != &group) {
     if (leader.owner != node) return could_take_unit(group, node);
     return node == group.owner || !services_.is_paused(node) || services_.node_of(leader) == node;
@@ -117,17 +124,14 @@ Duration AvailableRule::time_allowed(const Group& group, const Outage& outage, i
   return time + retry;
 }
 
-// RetryPeriodOnFailure counts from a wall time of the quorum owner. A new quorum owner with an earlier clock
-// retries later.
-Duration AvailableRule::retry_delay_by_clocks(const Group& group, const Outage& outage) const {
-  if (!has_retry_period(group) || !outage.has_failure) return {};
+// The pause before a retry counts from a wall time of the quorum owner. A new quorum owner with an earlier
+// clock retries later.
+Duration AvailableRule::retry_delay_by_clocks(const Outage& outage) const {
+  if (!outage.has_failure) return {};
   return std::min(services_.wall_clock_spread(), clock_tolerance);
 }
 
 std::string AvailableRule::kind_of_failure(const Group& group, const Outage& outage, int node) const {
-  if (node != group.owner && !group.failover_threshold &&
-      group.failovers + 1 >= static_cast<uint64_t>(services_.configured_nodes()))
-    return "a failed group stays on its node because of the default FailoverThreshold";
   if (has_retry_period(group)) return "a failed group stays down in spite of its RetryPeriodOnFailure";
   if (outage.tried.contains(node)) return "a failed group is not retried on a node that works again";
   return outage.unsuitable.contains(node) ? "a failed group is not started on a node that has become suitable"
@@ -138,19 +142,6 @@ std::string AvailableRule::kind_of(const Group& group, const Outage& outage, con
   if (!remedy.resource.empty())
     return outage.has_failure ? "a working resource is down in a failed group that has no node"
                               : "a working resource is down in a group without a failure";
-  const auto has_classmate_on = [&](int node) {
-    return std::ranges::any_of(services_.groups(), [&](const auto& entry) {
-      return entry.second.owner == node && services_.share_enforced_class(group, entry.second);
-    });
-  };
-  if (has_classmate_on(remedy.node)) return "a group stays down because of an offline group of its class";
-  if (!group.leader.empty() && has_classmate_on(services_.root(group).owner))
-    return "a follower stays down because its leader runs beside a group of the follower's enforced class";
-  if (remedy.node != group.owner && services_.is_draining(remedy.node) && !services_.is_paused(remedy.node))
-    return "a group stays down because a node is drained but not paused";
-  if (const Group* rival = services_.find(services_.root(group).apart_from);
-      rival != nullptr && rival->is_blocked && rival->owner == remedy.node)
-    return "a group gives way to a group that needs a resource that is switched off";
   if (outage.has_failure && services_.is_up(group.owner) && services_.root(group).owner == group.owner)
     return kind_of_failure(group, outage, remedy.node);
   if (group.leader.empty()) return group.is_instance() ? "an instance stays down" : "a group stays down";
@@ -181,7 +172,7 @@ void AvailableRule::observe(bool applies) {
       outage.deadline.reset();
     } else if (!outage.deadline) {
       outage.deadline = now + time_allowed(group, outage, remedy->resource.empty() ? remedy->node : 0);
-    } else if (now > *outage.deadline + retry_delay_by_clocks(group, outage) &&
+    } else if (now > *outage.deadline + retry_delay_by_clocks(outage) &&
                !std::exchange(outage.is_reported, true)) {
       report_("Available: " + kind_of(group, outage, *remedy),
               fmt::format("{} could run on node {}", remedy->resource.empty() ? name : remedy->resource,
@@ -229,32 +220,6 @@ bool FailbackRule::could_fail_back(const Group& group, int node) const {
   });
 }
 
-bool FailbackRule::has_rival_on(const Group& group, int node) const {
-  return std::ranges::any_of(services_.groups(), [&](const auto& entry) {
-    const Group* rival = services_.find(entry.second.apart_from);
-    return entry.second.owner == node && rival != nullptr && &services_.root(*rival) == &group;
-  });
-}
-
-bool FailbackRule::has_rival() const {
-  return std::ranges::any_of(services_.groups(), [&](const auto& entry) {
-    const int node = preferred_node(entry.second);
-    return node != 0 && node != entry.second.owner && has_rival_on(entry.second, node);
-  });
-}
-
-bool FailbackRule::has_competitor() const {
-  for (const auto& [name, group] : services_.groups()) {
-    const int node = preferred_node(group);
-    if (node == 0 || node == group.owner) continue;
-    for (const auto& [other_name, other] : services_.groups())
-      if (other.owner == node && preferred_node(other) == node &&
-          std::ranges::find_first_of(group.classes, other.classes) != group.classes.end())
-        return true;
-  }
-  return false;
-}
-
 void FailbackRule::observe(bool applies) {
   const Instant now = world_.time().now();
   std::erase_if(deadlines_, [&](const auto& entry) { return services_.find(entry.first) == nullptr; });
@@ -274,8 +239,7 @@ void FailbackRule::observe(bool applies) {
       } else if (!deadline) {
         deadline = now + settling_time + AvailableRule::reaction_max;
       } else if (now > *deadline) {
-        report_(has_rival_on(group, node) ? "Available: a group that must give way prevents a failback"
-                                          : "Available: a group does not fail back",
+        report_("Available: a group does not fail back",
                 fmt::format("{} could return to node {}", name, node));
         cancel(name);
       }

@@ -49,7 +49,7 @@ class AvailableRule {
   bool could_run(const Group& group, int node) const;
   bool could_take_unit(const Group& group, int node) const;
   Duration time_allowed(const Group& group, const Outage& outage, int node) const;
-  Duration retry_delay_by_clocks(const Group& group, const Outage& outage) const;
+  Duration retry_delay_by_clocks(const Outage& outage) const;
   std::string kind_of_failure(const Group& group, const Outage& outage, int node) const;
   std::string kind_of(const Group& group, const Outage& outage, const Remedy& remedy) const;
 
@@ -71,10 +71,6 @@ class FailbackRule {
   // Call it when a command or a fault may cancel the failback of a group, or of all groups.
   void cancel(const std::string& group) { deadlines_.erase(group); }
   void cancel_all() { deadlines_.clear(); }
-  // True if the preferred node of a group has another group that must give way to it.
-  bool has_rival() const;
-  // True if a group of the same class has taken the preferred node of a group by its own failback.
-  bool has_competitor() const;
   // True if a failback is due, and has not been reported yet.
   bool is_waiting() const;
 
@@ -83,7 +79,6 @@ class FailbackRule {
 
   int preferred_node(const Group& group) const;
   bool could_fail_back(const Group& group, int node) const;
-  bool has_rival_on(const Group& group, int node) const;
 
   World& world_;
   const Services& services_;

@@ -112,16 +112,12 @@ void TruthfulRule::check_drain(const Command& command, const Before& before) con
   for (const auto& [name, node] : before.nodes) {
     const Group* group = services_.find(name);
     if (group == nullptr || group->is_instance() || node_name(node) != command.object()) continue;
+    // Without DrainOnShutdown, the groups start only after the node has left, and its answer says so.
+    if (node == before.receiver && command.verb() == Command::NODE_STOP && !services_.drains_on_shutdown())
+      continue;
     const int now = services_.node_of(*group);
     if (now != 0 && now != node)
       check_dependents(command, before, *group);
-    else if (group->is_exempt)
-      fail(command, "succeeds while a group in maintenance does not run elsewhere", name);
-    else if (group->owner != node && !services_.required_groups_run(*group, group->owner))
-      report_("Truthful: a drain succeeds while a moved group lacks its required group",
-              fmt::format("{} after {} {}", name, Command::Verb_Name(command.verb()), command.object()));
-    else if (node == before.receiver)
-      fail(command, "succeeds on its own node while a group does not run elsewhere", name);
     else
       fail(command, "succeeds while a group does not run elsewhere", name);
   }

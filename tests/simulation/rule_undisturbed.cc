@@ -197,8 +197,6 @@ void UndisturbedRule::check_requirements(const Group& group, int node) const {
           return services_.runs(*required, one, required->owner);
         }))
       report_("Relations: a group runs while its required group is down", details);
-    else if (!std::ranges::all_of(required->resources, &Resource::is_wanted))
-      report_("Relations: a group runs while a resource of its required group is switched off", details);
   }
 }
 

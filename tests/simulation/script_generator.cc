@@ -427,7 +427,7 @@ class Generator {
   void move_quorum() { command(fmt::format("QUORUM_MOVE - n{}", any_node())); }
 
   void pause_array() {
-    add("pause-array", one_of({2000, 15'000, 40'000}));
+    add("pause-array", one_of({2000, 15'000, 70'000, 330'000}));
     if (random_.chance(50)) random_event();
   }
 

@@ -110,6 +110,8 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
   group.failovers = key.number("FailoverCount");
   for (const NodeId node : NodeSet(key.number("FailedOn")))
     group.failed_on.insert(static_cast<int>(node.value));
+  for (const NodeId node : NodeSet(key.number("TriedOn")))
+    group.tried_on.insert(static_cast<int>(node.value));
   group.failbacks = key.number("FailbackCount");
   group.has_failed = facts.failed;
   group.is_moving = facts.moving();
@@ -124,9 +126,6 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
     group.is_exempt = group.is_exempt || tree.number(core::resource_path(resource), "Maintenance") != 0 ||
                       !core::failover::read_left(tree, resource).empty();
   }
-  group.is_blocked = !group.is_wanted && std::ranges::any_of(group.resources, [&](const Resource& resource) {
-    return core::objects::wanted_online(tree, resource.name);
-  });
   return group;
 }
 
@@ -168,6 +167,7 @@ void Services::refresh() {
     if (!key.list("Unreachable").empty()) unready_.insert(node);
   }
   enforces_classes_ = tree.number("cluster", "ClusterEnforcedAntiAffinity") != 0;
+  drains_on_shutdown_ = tree.number("cluster", "DrainOnShutdown", 1) != 0;
   has_short_heartbeat_ = tree.number("cluster", "HeartbeatIntervalMs", UINT64_MAX) <= 300;
   configured_nodes_ = static_cast<int>(tree.children("nodes").size());
   const auto seconds = [&](std::string_view name, uint64_t fallback) {

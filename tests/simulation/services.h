@@ -49,12 +49,11 @@ class Services {
     std::string leader, apart_from, avoids;
     std::optional<uint64_t> failover_threshold;
     bool is_wanted = false, fails_back = false, has_health_program = false, has_dependencies = false;
-    bool is_blocked =
-        false;  // A resource is switched on, but each such resource needs one that is switched off.
     bool is_outside_failback_window = false;  // on at least one wall clock
     int owner = 0;
     uint64_t failovers = 0, failbacks = 0;
     std::set<int> failed_on;  // A relation does not move the group back to these nodes.
+    std::set<int> tried_on;   // The failed resource has failed on these nodes too.
     bool has_failed = false, is_moving = false, may_return = false;
     // Maintenance, a failed stop, a repair or AwaitReset may rightly keep the group where it is.
     bool is_exempt = false;
@@ -90,6 +89,7 @@ class Services {
   bool is_draining(int node) const { return draining_.contains(node); }
   bool has_readiness_problem(int node) const { return unready_.contains(node); }
   bool has_short_heartbeat() const { return has_short_heartbeat_; }
+  bool drains_on_shutdown() const { return drains_on_shutdown_; }
   int configured_nodes() const { return configured_nodes_; }
   // The time since the node joined or its drain ended, or zero while it is down or drained.
   Duration uptime(int node) const;
@@ -121,6 +121,7 @@ class Services {
   std::map<std::string, Group> groups_;
   std::set<int> paused_, draining_, stopping_, quarantined_, unready_;
   std::map<int, Instant> up_since_;
+  bool drains_on_shutdown_ = true;
   int configured_nodes_ = 0;
   bool enforces_classes_ = false, has_short_heartbeat_ = false;
   Duration cold_start_wait_, dependency_timeout_;

@@ -16,6 +16,7 @@
 #include "model/database/paths.h"
 #include "model/properties/fields.h"
 #include "model/state/nodes.h"
+#include "proto/published.h"
 
 namespace holdfast {
 namespace {
@@ -56,6 +57,10 @@ uint64_t NodePreflight::fingerprint_of(const core::Tree& tree) {
   // A group that has just failed is tried again when what it lacks is back: that has to be missed first.
   tree.visit_children("groups", [&](std::string_view, const core::Tree::Key& group) {
     sum += group.get(core::group::FailedSince);
+  });
+  // The owner of a silent disk needs to know whether this node still reaches it.
+  tree.visit_children("resources", [&](std::string_view, const core::Tree::Key& resource) {
+    sum += published_value(resource.get(core::resource::Published), published_name::unreachable).size();
   });
   return sum;
 }

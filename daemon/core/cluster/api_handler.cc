@@ -223,11 +223,13 @@ void ApiHandler::explain_or_forecast(const ApiRequested& e) {
          fmt::format("Cannot show the preview: only administrators may use more than {} commands",
                      supposed_commands_max),
          "Use fewer commands, or run as root"});
+  ClusterContext input = around_.scheduler_input();
   answer_elsewhere(e,
-                   [request = e.request, who = e.who, members = around_.core.membership().view().set(),
+                   [unsound = input.unsound, available_for = std::move(input.available_for),
+                    request = e.request, who = e.who, members = around_.core.membership().view().set(),
                     wall_ms = wall_ms_, loads = loads_now()](
                        const Tree& tree, const std::deque<api::Event>& remembered) -> Result<api::Response> {
-                     const ClusterContext around{tree, members, wall_ms, loads};
+                     const ClusterContext around{tree, members, wall_ms, loads, unsound, available_for};
                      api::Response r;
                      if (request.has_why()) {
                        HOLDFAST_TRY(*r.mutable_explanation(), explain(around, request.why(), remembered));
@@ -417,7 +419,13 @@ bool ApiHandler::judge_waiting(Waiting& w) {
         fmt::format("node '{}' owns the quorum", node_name(around_.core.tree(), membership.view().owner))};
   if (verdict.kind == WaitResult::Kind::pending && now_ < call.deadline) {
     w.was_pending = true;
-    w.check_at = call.deadline;
+    if (w.plan.wait.kind == Wait::Kind::node_gone && w.plan.wait.node == around_.core.config().self) {
+      if (judge_departure(w.plan.wait).kind == WaitResult::Kind::pending)
+        w.may_leave_at = Instant::infinite();
+      else
+        w.may_leave_at = std::min(w.may_leave_at, now_ + start_confirmed_after);
+    }
+    w.check_at = now_ < w.may_leave_at ? std::min(w.may_leave_at, call.deadline) : call.deadline;
     return false;
   }
   // A program with a wrong option is online for a moment too.
@@ -493,11 +501,7 @@ WaitResult ApiHandler::judge_departure(const Wait& wait) const {
 }
 
 bool ApiHandler::awaits_moved_groups() const {
-  return std::ranges::any_of(waiting_, [&](const Waiting& w) {
-    const Wait& wait = w.plan.wait;
-    return wait.kind == Wait::Kind::node_gone && wait.node == around_.core.config().self &&
-           judge_departure(wait).kind == WaitResult::Kind::pending;
-  });
+  return std::ranges::any_of(waiting_, [&](const Waiting& w) { return now_ < w.may_leave_at; });
 }
 
 }  // namespace holdfast::core

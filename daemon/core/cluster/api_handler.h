@@ -14,6 +14,7 @@
 #include "core/cluster/output.h"
 #include "core/commands/plan.h"
 #include "core/explain/explain.h"
+#include "core/failover/placement/situation.h"
 #include "model/database/access.h"
 #include "model/state/load.h"
 
@@ -30,6 +31,7 @@ class ApiHandler {
     UpdateManager& updates;
     CheckpointManager& checkpoints;
     std::function<Load(NodeId)> load_of;
+    std::function<ClusterContext()> scheduler_input;
     Output* out;
   };
   explicit ApiHandler(Around around) : around_(std::move(around)) {}
@@ -77,6 +79,7 @@ class ApiHandler {
     uint64_t sequence = 0;
     bool was_pending = false;
     Instant check_at = {};
+    Instant may_leave_at = {};  // For `node stop` of this node: its groups have run elsewhere long enough.
   };
 
   void answer(uint64_t client, api::Response response);

@@ -40,7 +40,8 @@ Core::Core(CoreConfig config)
       connectivity_(*this, membership_, config_.networks),
       fencing_(*this, config_.has_watchdog, promise_callbacks(),
                [this](FenceOrder order) { out_.fence = std::move(order); }),
-      api_handler_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); }, &out_}),
+      api_handler_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); },
+                    [this] { return failover_.context(now_); }, &out_}),
       configured_(read_configured()) {
   updates_.set_bulk_items(config_.bulk_items);
   updates_.set_archive(config_.archive);
@@ -266,7 +267,7 @@ void Core::handle(const LeftSwept& e) {
   NameFilter names;
   for (const auto& left : e.left) names.add(left.resource);
   membership_.set_left(std::move(names));
-  failover_.on_left_swept(e);
+  failover_.on_left_swept(e, now_);
 }
 void Core::handle(const MonitorSaid& e) {
   if (e.message.has_report()) {

@@ -197,6 +197,7 @@ class Core : private QuorumEvents,
   Load load_of(NodeId node) const override;
   bool updates_stalled() const override { return !lun_lost_at_.is_never(); }
   bool sound(NodeId node) const override;
+  Instant member_since(NodeId node) const override;
   void propose(const Transaction& transaction, std::string cause,
                std::function<void(const Status&)> done) override;
   void order(monitor::Order order) override;

@@ -281,6 +281,11 @@ NodeSet Core::arriving() const {
   return nodes;
 }
 
+Instant Core::member_since(NodeId node) const {
+  const auto peer = membership_.peers().find(node);
+  return peer == membership_.peers().end() ? Instant() : peer->second.member_since;
+}
+
 bool Core::sound(NodeId node) const {
   if (node == config_.self) return quorum_.reaches();
   auto peer = membership_.peers().find(node);

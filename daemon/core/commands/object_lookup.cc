@@ -71,7 +71,15 @@ bool ObjectLookup::has_term(const std::string& term) const {
 }
 
 std::vector<std::string> ObjectLookup::maybe_after_group(const std::string& group) const {
-  return in_batch_ ? with_term("after/" + group) : tree_.children("groups");
+  if (in_batch_) return with_term("after/" + group);
+  if (!ordered_groups_) {
+    ordered_groups_.emplace();
+    tree_.visit_children("groups", [&](std::string_view name, const Tree::Key& key) {
+      if (key.find(group::Requires) != nullptr || key.find(group::Dependencies) != nullptr)
+        ordered_groups_->emplace_back(name);
+    });
+  }
+  return *ordered_groups_;
 }
 
 std::vector<std::string> ObjectLookup::dependents_of(const std::string& resource) const {

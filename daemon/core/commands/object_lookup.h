@@ -39,6 +39,7 @@ class ObjectLookup {
   bool has_term(const std::string& term) const;
 
   const Tree& tree_;
+  mutable std::optional<std::vector<std::string>> ordered_groups_;  // A cache, outside a batch.
   bool in_batch_ = false;
   std::set<std::pair<std::string, std::string>> index_;       // search term, object name
   std::map<std::string, std::vector<std::string>> terms_of_;  // by key

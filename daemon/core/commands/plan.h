@@ -38,8 +38,9 @@ struct CommandPlan {
   Transaction transaction;  // Has no changes if the state is already as requested.
   std::string cause;        // "move group 'web' to node 'n2', asked by root via holdfast"
   Wait wait;
-  std::string text;    // The result, such as the id of a new node.
-  std::string remark;  // An optional note for the user.
+  std::string text;                  // The result, such as the id of a new node.
+  std::string remark;                // An optional note for the user.
+  std::vector<std::string> stopped;  // The running groups that the command stops, other than those it names.
 };
 
 // Returns invalid_argument, not_found, already_exists, permission, unsupported, full, or busy if the current

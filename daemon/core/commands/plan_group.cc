@@ -5,6 +5,7 @@
 #include "core/failover/placement/policy.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
+#include "model/state/retries.h"
 
 namespace holdfast::core {
 
@@ -117,6 +118,10 @@ Status Planner::group_set() {
       RETURN_IF_ERROR(set_group_dependencies(p.unset() ? std::vector<std::string>() : items_of(p)));
       continue;
     }
+    // Only the owner of a follower notes that it has run.
+    if (p.name() == group::SameNodeAs && tree_.get(key, group::SameNodeAs).empty() &&
+        effective_group_state(tree_, context_.members, object_) == GroupState::online)
+      put(key, group::HasRun, true);
     RETURN_IF_ERROR(set_property(Scope::group, {}, key, p));
   }
   check_failback_window(key);
@@ -125,26 +130,23 @@ Status Planner::group_set() {
 
 Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   std::string key = group_path(group);
-  const PlacementSnapshot known = placement_snapshot(context_.members);
+  const Situation now = situation();
   const auto resources = tree_.resources_of(group);
   RETURN_IF_ERROR(check_can_stop(resources));
-  if (const Fitness fitness = known.fitness(target.id, resources); !fitness.ok()) {
-    const auto able = known.able(group, resources);
-    return refuse(ErrorCode::busy, "node '" + target.name + "' " + fitness.text(),
-                  able.empty()
+  Admission admission = admit(now, {MoveKind::command, group, {}, target.id});
+  if (!admission && command_.force()) {
+    admission = admit(now, {MoveKind::command, group, {}, target.id, true});
+    put(key, group::ForcedGeneration, tree_.get(key, group::Generation) + 1);
+  }
+  if (!admission) {
+    const auto able = now.snapshot().able(group, resources);
+    return refuse(ErrorCode::busy, admission.text,
+                  !admission.hint.empty() ? admission.hint
+                  : able.empty()
                       ? fmt::format("Show why no node can take the group with: holdfast why group {}",
                                     shell_word(object_))
                       : fmt::format("Choose one of: {}", quoted_list(able)));
   }
-  RETURN_IF_ERROR(check_related_move(known, target));
-  const auto question = known.question(group, resources, PlacementCause::manual, {});
-  for (const auto& node : question.nodes)
-    if (node.id == target.id && !node.can_take(question.enforced) && !command_.force())
-      return refuse(ErrorCode::busy,
-                    fmt::format("node '{}' runs a group of the same anti-affinity class, and "
-                                "ClusterEnforcedAntiAffinity keeps them apart",
-                                target.name),
-                    "Name another node, or use --force");
   uint64_t under_way = tree_.get(key, group::MoveTo);
   if (under_way && under_way != target.id.value && !command_.force())
     return refuse(ErrorCode::busy,
@@ -155,6 +157,9 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
     rely_on(target.key, name);
   put(key, group::MoveTo, target.id.value);
   for (const auto name : Names{group::MoveFailedOn, group::MoveReason}) drop(key, name);
+  for (const auto& follower : now.relations().of(group).followers)
+    drop(group_path(follower), group::MoveFailedOn);
+  note_move(now, group, target.id);
   return {};
 }
 
@@ -185,6 +190,14 @@ void Planner::follow_group(const std::string& resource) {
   add_remark(fmt::format("resource '{}' stays offline until you repeat the interrupted restore", resource));
 }
 
+// An administrator's command ends the outage, so that the next failure gets all retries.
+void Planner::clear_group_failure(const std::string& group) {
+  const std::string key = group_path(group);
+  if (tree_.get(key, group::Failed)) drop(key, group::Reason);
+  for (const auto name : Names{group::Failed, group::Repair}) drop(key, name);
+  failover::end_outage(tree_, group, &edit_);
+}
+
 Status Planner::group_online() {
   RETURN_IF_ERROR(only_properties({}));
   RETURN_IF_ERROR(need_group(object_));
@@ -196,7 +209,14 @@ Status Planner::group_online() {
     if (target.id != owner) RETURN_IF_ERROR(start_move(object_, target));
     keep_chosen_node(key);
   } else if (!failover::is_parallel(tree_, object_) && needs_another_owner(owner) &&
-             placement_snapshot(context_.members).able(object_, tree_.resources_of(object_)).empty()) {
+             situation().snapshot().able(object_, tree_.resources_of(object_)).empty()) {
+    if (const std::string leader = failover::leader_of(tree_, object_);
+        leader != object_ && !command_.force())
+      return refuse(
+          ErrorCode::busy,
+          fmt::format("no running node can own the group together with group '{}' (SameNodeAs)", leader),
+          fmt::format("Check PossibleOwners, or move both groups with: holdfast group move {}",
+                      shell_word(leader)));
     if (!command_.force())
       return refuse(ErrorCode::busy, "no running node can own the group",
                     "Check PossibleOwners and paused nodes. With --force, the group starts as soon as a node "
@@ -204,8 +224,8 @@ Status Planner::group_online() {
     plan_.remark = "no running node can own the group yet. It starts as soon as a node is available";
   }
   put(key, group::PersistentState, 1);
-  for (const auto name : Names{group::Failed, group::FailoverCount, group::FailoverSince, group::Reason,
-                               group::Repair, group::FailedOn})
+  clear_group_failure(object_);
+  for (const auto name : Names{group::FailoverCount, group::FailoverSince, group::Reason, group::FailedOn})
     drop(key, name);
   auto resources = tree_.resources_of(object_);
   for (const auto& resource : resources) {
@@ -231,15 +251,15 @@ Status Planner::group_offline() {
   edit_.require_key(key);
   RETURN_IF_ERROR(check_can_stop(tree_.resources_of(object_)));
   put(key, group::PersistentState, 0);
-  if (tree_.get(key, group::Failed)) drop(key, group::Reason);
-  for (const auto name : Names{group::MoveTo, group::Failed, group::Repair}) drop(key, name);
+  clear_group_failure(object_);
+  for (const auto name : Names{group::MoveTo, group::ForcedGeneration}) drop(key, name);
   if (tree_.get(key, group::OwnerCauseGeneration) > tree_.get(key, group::Generation))
     drop(key, group::OwnerCauseGeneration);
   for (const auto& resource : tree_.resources_of(object_)) {
     edit_.require_key(resource_path(resource));
     follow_group(resource);
   }
-  name_dependents();
+  note_dependents(object_, false);
   wait_for(Wait::Kind::group_offline, object_);
   return {};
 }
@@ -251,8 +271,8 @@ Status Planner::group_move() {
   NodeId owner{tree_.get(key, group::Owner)};
   NodeId to;
   if (command_.target().empty()) {
-    const auto placement = place(placement_snapshot(context_.members)
-                                     .joint_question(object_, PlacementCause::manual, NodeSet::of(owner)));
+    const auto placement =
+        place(situation().snapshot().joint_question(object_, PlacementCause::manual, NodeSet::of(owner)));
     to = placement.chosen;
     if (to.is_none())
       return refuse(ErrorCode::busy, placement.text(),
@@ -265,7 +285,7 @@ Status Planner::group_move() {
     plan_.remark = "the group is already there";
   } else {
     RETURN_IF_ERROR(start_move(object_, *find_node(tree_, std::to_string(to.value))));
-    drop(key, group::Failed);
+    clear_group_failure(object_);
   }
   keep_chosen_node(key);
   wait_for(Wait::Kind::group_owner, object_, to);

@@ -3,6 +3,7 @@
 
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
+#include "core/failover/placement/policy.h"
 #include "model/configuration/deleted_objects.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
@@ -91,43 +92,48 @@ Status Planner::node_add() {
   return {};
 }
 
-// Each group of the node needs another possible owner.
-Status Planner::check_drain(const NodeRecord& node) {
-  if (command_.force()) return {};
-  NodeSet others = context_.members;
-  others.remove(node.id);
-  PlacementSnapshot known = placement_snapshot(others);
+// Each running group of the node, or on its way there, needs another node.
+Status Planner::plan_drain(const NodeRecord& node, Wait::Kind kind) {
+  Situation now = situation();
   auto groups = tree_.children("groups");
-  std::ranges::stable_sort(groups, {}, [&](const auto& group) { return known.relations().of(group).depth; });
-  for (const auto& group : groups) {
-    if (tree_.get(group_path(group), group::Owner) != node.id.value || failover::is_instance(tree_, group))
-      continue;
-    if (!failover::read_group(tree_, group).repair.empty())
-      return refuse(ErrorCode::busy, fmt::format("group '{}' is under repair", group),
-                    fmt::format("Finish the repair, then run: holdfast group online {}", shell_word(group)));
-    if (command_.verb() == api::Command::NODE_PAUSE)
-      RETURN_IF_ERROR(check_can_stop(tree_.resources_of(group)));
-    const NodeId to =
-        place(known.question(group, tree_.resources_of(group), PlacementCause::drain, {})).chosen;
-    known.decided(group, to);
-    if (to.is_none())
-      return refuse(
-          ErrorCode::busy, fmt::format("no other node can take group '{}'", group),
-          "Start or resume another node, take the group offline, or add --force to leave it in place");
+  std::erase_if(groups, [&](const std::string& name) {
+    const auto group = failover::read_group(tree_, name);
+    return group.owner != node.id && group.move_to != node.id;
+  });
+  std::ranges::stable_sort(groups, {}, [&](const auto& name) { return now.relations().of(name).depth; });
+  std::map<std::string, NodeId> destinations;
+  for (const auto& name : groups) {
+    if (failover::is_instance(tree_, name)) continue;
+    const auto group = failover::read_group(tree_, name);
+    const Admission admission = admit(now, {MoveKind::drain, name, NodeSet::of(node.id)});
+    const bool runs = !failover::is_stopped(tree_, tree_.resources_of(name), context_.members) ||
+                      (failover::should_run(tree_, name) && !group.maintenance &&
+                       lasting_stop_cause(tree_, name, context_.members).empty());
+    if (!admission && (runs || !group.repair.empty()) && !command_.force())
+      return admission.hint.empty()
+                 ? refuse(ErrorCode::busy, fmt::format("no other node can take group '{}'", name),
+                          "Start or resume another node, take the group offline, or add --force to leave it "
+                          "in place")
+                 : refuse(ErrorCode::busy, admission.text, admission.hint);
+    if (admission) now.assume(name, destinations[name] = admission.to);
+    if (!group.moving()) drop(group_path(name), group::MoveFailedOn);  // Each drain tries all nodes again.
+    // A group that has failed before need not come online.
+    if (effective_group_state(tree_, context_.members, name) == GroupState::failed) continue;
+    plan_.wait.objects.push_back(name);
+    if (runs && !command_.force()) plan_.wait.others.push_back(name);
   }
+  for (const auto& [name, to] : destinations) note_move(now, name, to);
+  // Without DrainOnShutdown, the groups start only after this node has left, so it cannot wait for them.
+  if (kind == Wait::Kind::node_gone && node.id == context_.self &&
+      !tree_.get("cluster", cluster::DrainOnShutdown)) {
+    plan_.wait.others.clear();
+    if (!destinations.empty())
+      add_remark(
+          "DrainOnShutdown is 0, so the groups start only now. Check them on another node with: holdfast "
+          "status");
+  }
+  wait_for(kind, {}, node.id);
   return {};
-}
-
-// Each drain tries all nodes again. A group that has failed before need not come online.
-void Planner::wait_for_drain(Wait::Kind kind, NodeId node) {
-  for (const auto& group : tree_.children("groups")) {
-    if (tree_.get(group_path(group), group::Owner) != node.value || failover::is_instance(tree_, group))
-      continue;
-    if (tree_.get(group_path(group), group::MoveTo) == 0) drop(group_path(group), group::MoveFailedOn);
-    if (effective_group_state(tree_, context_.members, group) != GroupState::failed)
-      plan_.wait.objects.push_back(group);
-  }
-  wait_for(kind, {}, node);
 }
 
 Status Planner::node_pause() {
@@ -140,18 +146,19 @@ Status Planner::node_pause() {
   if (!context_.members.contains(node.id))
     return refuse(ErrorCode::busy, "the node is down, so it cannot be drained",
                   "Pause the node without --drain");
-  RETURN_IF_ERROR(check_drain(node));
+  rely_on(node.key, node::Paused);
   put(node.key, node::Draining, 1);
-  wait_for_drain(Wait::Kind::node_empty, node.id);
-  return {};
+  return plan_drain(node, Wait::Kind::node_empty);
 }
 
 Status Planner::node_resume() {
   RETURN_IF_ERROR(only_properties({}));
   HOLDFAST_TRY(NodeRecord node, need_node(object_));
   edit_.require_key(node.key);
-  drop(node.key, node::Paused);
-  drop(node.key, node::Draining);
+  for (const auto name : Names{node::Paused, node::Draining}) {
+    rely_on(node.key, name);
+    drop(node.key, name);
+  }
   for (const auto name : Names{node::QuarantinedUntil, node::Departures, node::DeparturesSince})
     drop(node.key, name);
   return {};
@@ -161,14 +168,17 @@ Status Planner::node_stop() {
   RETURN_IF_ERROR(only_properties({}));
   HOLDFAST_TRY(NodeRecord node, need_node(object_));
   if (!context_.members.contains(node.id)) return refuse(ErrorCode::busy, "the node is already down");
-  if (context_.members.size() == 1)
+  bool is_last = true;
+  for (const NodeId other : context_.members - NodeSet::of(node.id)) {
+    rely_on(node_path(other), node::Stopping);
+    is_last = is_last && tree_.get(node_path(other), node::Stopping) && !command_.force();
+  }
+  if (is_last)
     return refuse(ErrorCode::busy, "the node is the last running node",
                   "Stop the whole cluster with: holdfast cluster shutdown");
-  RETURN_IF_ERROR(check_drain(node));
   edit_.require_key(node.key);
   put(node.key, node::Stopping, 1);
-  wait_for_drain(Wait::Kind::node_gone, node.id);
-  return {};
+  return plan_drain(node, Wait::Kind::node_gone);
 }
 
 // Returns "INDEX PROPERTY KEY" for each list that names the node, and "NUMBER DefaultOwner KEY" for each

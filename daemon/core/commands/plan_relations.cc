@@ -1,6 +1,7 @@
 // The part of the plans that concerns related groups and parallel groups.
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
+#include "core/failover/placement/policy.h"
 #include "core/failover/placement/relation_state.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
@@ -66,6 +67,13 @@ Status Planner::plan_with_relations(Status (Planner::*plan_verb)()) {
   after.apply(edit_.done(), Sequence{1}, Tree::NoticeDetail::nothing);
   if (const Status legal = check_relations(after); !legal) return refuse(legal.error());
   if (const Status legal = check_owner_conflicts(tree_, after); !legal) return refuse(legal.error());
+  if (!sets_relation || failover::is_stopped(tree_, tree_.resources_of(object_), context_.members)) return {};
+  const failover::Relations relations(after);
+  failover::RelationState state(after, relations, context_.members, context_.wall_time_ms);
+  if (const std::string& cause = state.stop_cause(object_); !cause.empty()) {
+    add_remark("the group stops now, because " + cause);
+    note_dependents(object_, false);
+  }
   return {};
 }
 
@@ -102,6 +110,8 @@ Status Planner::repeat_for_instances(const std::string& group, bool restarts) {
     command.set_object(failover::instance_name(tree_, object_, node));
     // The definition may be newer than its copies.
     if (group_of(tree_, command) != instance) continue;
+    if (restarts && context_.members.contains(node) && tree_.get(group_path(instance), group::Failed))
+      plan_.wait.others.push_back(instance);  // The command must not succeed while it stays down.
     if (restarts && (!context_.members.contains(node) || !failover::should_run(tree_, instance))) continue;
     if (command.verb() == Command::GROUP_ONLINE) command.set_force(true);  // The node may be down.
     Planner planner(tree_, command, context_, lookup_);
@@ -109,6 +119,9 @@ Status Planner::repeat_for_instances(const std::string& group, bool restarts) {
     HOLDFAST_TRY(CommandPlan plan, planner.plan());
     plan_.transaction.MergeFrom(plan.transaction);
     std::ranges::move(plan.wait.objects, std::back_inserter(plan_.wait.objects));
+    std::ranges::move(plan.wait.others, std::back_inserter(plan_.wait.others));
+    std::erase_if(plan.stopped, [&](const std::string& name) { return is_in(name, plan_.stopped); });
+    std::ranges::move(plan.stopped, std::back_inserter(plan_.stopped));
     any = true;
   }
   if (restarts && !any)
@@ -157,37 +170,6 @@ Status Planner::remove_relations_to_group() {
   return {};
 }
 
-Status Planner::check_related_move(const PlacementSnapshot& known, const NodeRecord& target) {
-  const failover::GroupLinks& links = known.relations().of(object_);
-  if (const Fitness fitness = known.relation_fitness(object_, target.id); !fitness.ok())
-    return refuse(ErrorCode::busy, fmt::format("node '{}' {}", target.name, fitness.text()),
-                  fitness.unfit == Unfit::not_with
-                      ? fmt::format("Move both groups with: holdfast group move {} {}",
-                                    shell_word(links.leader), target.name)
-                      : "Name another node");
-  if (command_.force()) return {};
-  for (const auto& follower : links.followers)
-    if (failover::cannot_be_stopped(tree_, follower, context_.members))
-      return refuse(
-          ErrorCode::busy,
-          fmt::format("group '{}' must move too (SameNodeAs), but is in maintenance or failed to stop",
-                      follower),
-          fmt::format("Check it with: holdfast why group {}", shell_word(follower)));
-  // The scheduler would undo these moves.
-  if (const std::string follower = known.stranded_follower(object_, target.id); !follower.empty())
-    return refuse(ErrorCode::busy,
-                  fmt::format("group '{}' must move too (SameNodeAs), but cannot run on node '{}'", follower,
-                              target.name),
-                  fmt::format("Name another node, or run: holdfast group offline {}", shell_word(follower)));
-  if (const std::string other = known.first_on(links.avoids, target.id); !other.empty())
-    return refuse(
-        ErrorCode::busy,
-        fmt::format("node '{}' runs group '{}' (PreferApartFrom), so the group would move away again",
-                    target.name, other),
-        fmt::format("Name another node, or move group '{}' instead", other));
-  return {};
-}
-
 Status Planner::check_required_groups() {
   for (const auto& other : tree_.get(group_path(object_), group::Requires)) {
     if (failover::should_run(tree_, other)) continue;
@@ -202,15 +184,48 @@ Status Planner::check_required_groups() {
   return {};
 }
 
-void Planner::name_dependents() {
-  std::vector<std::string> names;
-  for (const auto& other : lookup_.maybe_after_group(object_))
-    if (is_in(object_, tree_.get(group_path(other), group::Requires)) && failover::should_run(tree_, other) &&
-        !failover::is_instance(tree_, other))
-      names.push_back(other);
-  if (!names.empty())
-    add_remark(fmt::format("the dependent groups {} stop first, and start again with this group",
-                           quoted_list(names)));
+std::vector<std::string> Planner::running_dependents(const std::string& group) const {
+  const bool is_instance = failover::is_instance(tree_, group);
+  const std::string name = is_instance ? failover::definition_name(group) : group;
+  auto groups = lookup_.maybe_after_group(name);
+  std::erase_if(groups, [&](const std::string& other) {
+    const Tree::Key& key = tree_.key(group_path(other));
+    return !is_in(name, key.get(group::Requires)) || key.get(group::Parallel) ||
+           (is_instance && key.get(group::Owner) != tree_.get(group_path(group), group::Owner)) ||
+           failover::is_stopped(tree_, tree_.resources_of(other), context_.members);
+  });
+  return groups;
+}
+
+// Returns false if the group is noted already, or does not stop.
+bool Planner::note_stopped(const std::string& group, bool returns) {
+  if (is_in(group, plan_.stopped) || is_in(group, plan_.wait.objects) ||
+      failover::cannot_be_stopped(tree_, group, context_.members) ||
+      failover::is_stopped(tree_, tree_.resources_of(group), context_.members))
+    return false;
+  plan_.stopped.push_back(group);
+  if (returns && !command_.force() &&
+      effective_group_state(tree_, context_.members, group) != GroupState::failed)
+    plan_.wait.others.push_back(group);
+  return true;
+}
+
+void Planner::note_dependents(const std::string& group, bool returns) {
+  for (const auto& other : running_dependents(group))
+    if (note_stopped(other, returns)) note_dependents(other, returns);
+}
+
+void Planner::note_move(const Situation& now, const std::string& group, NodeId to) {
+  const failover::GroupLinks& links = now.relations().of(group);
+  // A group that gives way may have no other node, so the command does not wait for it.
+  for (const auto& other :
+       failover::takes_room(tree_, group, context_.members) ? links.displaces : std::vector<std::string>())
+    if (now.snapshot().node_of(other) == to && note_stopped(other, false)) note_dependents(other, false);
+  note_dependents(group, true);
+  for (const auto& follower : links.followers) {
+    note_stopped(follower, true);
+    note_dependents(follower, true);
+  }
 }
 
 }  // namespace holdfast::core

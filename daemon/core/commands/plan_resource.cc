@@ -3,6 +3,7 @@
 #include "base/disk_identity.h"
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
+#include "core/failover/placement/policy.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
 #include "model/schema/conflicts.h"
@@ -455,9 +456,8 @@ Status Planner::resource_online() {
     drop(resource_path(name), resource::RestartRequest);
   }
   if (!start_for_repair(group, chain)) {
-    if (tree_.get(group_path(group), group::Failed)) drop(group_path(group), group::Reason);
-    for (const auto name : Names{group::Failed, group::FailoverCount, group::FailoverSince, group::Repair})
-      drop(group_path(group), name);
+    clear_group_failure(group);
+    for (const auto name : Names{group::FailoverCount, group::FailoverSince}) drop(group_path(group), name);
   }
   wait_for(Wait::Kind::resource_online, object_);
   return {};
@@ -483,6 +483,20 @@ Status Planner::resource_offline() {
   if (!dependents.empty())
     plan_.remark = fmt::format("the dependents {} also stop, and start again with this resource",
                                quoted_list(dependents));
+  if (const auto facts = failover::read_group(tree_, group); facts.failed && !facts.stuck() &&
+                                                             !context_.complete &&
+                                                             failover::supervises_changes(tree_, facts.owner))
+    begin_repair(group, {object_});
+  if (const auto requiring = running_dependents(group); !requiring.empty()) {
+    auto remaining = failover::wanted_resources(tree_, failover::read_group(tree_, group));
+    std::erase_if(remaining,
+                  [&](const std::string& name) { return name == object_ || is_in(name, dependents); });
+    if (remaining.empty())
+      note_dependents(group, false);
+    else
+      add_remark(
+          fmt::format("the groups {} require group '{}', but keep running", quoted_list(requiring), group));
+  }
   wait_for(Wait::Kind::resource_offline, object_);
   return {};
 }

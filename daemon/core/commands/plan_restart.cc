@@ -23,7 +23,8 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
   const auto facts = failover::read_group(tree_, group);
   if (facts.failed || !context_.members.contains(facts.owner) ||
       !failover::wanted_online(tree_, facts, resources))
-    return refuse(ErrorCode::busy, fmt::format("group '{}' is not running", group),
+    return refuse(ErrorCode::busy,
+                  fmt::format("group '{}' {}", group, facts.failed ? "has failed" : "is not running"),
                   fmt::format("Start it with: holdfast group online {}", shell_word(group)));
   if (facts.maintenance || facts.moving() || facts.failover_wanted())
     return refuse(ErrorCode::busy,
@@ -34,6 +35,7 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
                   fmt::format("node '{}' runs an earlier release", node_name(tree_, facts.owner)),
                   fmt::format("Run: holdfast group offline {0} && holdfast group online {0}", group));
   RETURN_IF_ERROR(check_can_stop(resources));
+  note_dependents(group, true);
   for (const auto name : Names{group::Generation, group::MoveTo, group::Failed})
     rely_on(group_path(group), name);
   for (const auto& name : resources) {
@@ -54,7 +56,7 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
 // `resources` are the object of `resource online` and its dependencies. Returns false if the command must
 // resume the whole group instead.
 bool Planner::start_for_repair(const std::string& group, const std::vector<std::string>& resources) {
-  auto facts = failover::read_group(tree_, group);
+  const auto facts = failover::read_group(tree_, group);
   if (!facts.failed || facts.stuck() || !failover::supervises_changes(tree_, facts.owner)) return false;
   const auto has_failed = [&](const std::string& name) {
     return effective_resource_state(tree_, context_.members, name) == ResourceState::failed &&
@@ -63,18 +65,28 @@ bool Planner::start_for_repair(const std::string& group, const std::vector<std::
   if (std::ranges::any_of(resources, has_failed) ||
       std::ranges::none_of(connected_with(tree_, object_, false), has_failed))
     return false;
+  begin_repair(group, resources);
+  return true;
+}
 
+// During a repair, only `resources` and the resources that run already are allowed to run.
+void Planner::begin_repair(const std::string& group, const std::vector<std::string>& resources) {
+  auto repair = failover::read_group(tree_, group).repair;
+  for (const auto& name : tree_.resources_of(group)) {
+    const auto state = effective_resource_state(tree_, context_.members, name);
+    if (!is_in(name, repair) &&
+        (is_in(name, resources) || state == ResourceState::online || state == ResourceState::online_pending))
+      repair.push_back(name);
+  }
   const std::string path = group_path(group);
   for (const auto name : Names{group::Generation, group::Failed, group::FailedSince, group::Repair})
     rely_on(path, name);
-  for (const auto& name : resources)
-    if (!is_in(name, facts.repair)) facts.repair.push_back(name);
-  put(path, group::Repair, facts.repair);
+  put(path, group::Repair, repair);
   put(path, group::RepairOf, tree_.get(path, group::FailedSince));
-  add_remark(fmt::format(
-      "The rest of the failed group stays offline. After the repair, run: holdfast group online {}",
-      shell_word(group)));
-  return true;
+  add_remark(
+      fmt::format("The failed group is now under repair, and is not retried. After the repair, run: holdfast "
+                  "group online {}",
+                  shell_word(group)));
 }
 
 // Finds the mistakes that the configuration alone shows.

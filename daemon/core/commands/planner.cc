@@ -71,6 +71,8 @@ Result<CommandPlan> Planner::plan() {
   for (const auto& entry : verbs) {
     if (entry.verb != command_.verb()) continue;
     RETURN_IF_ERROR(plan_with_relations(entry.plan));
+    if (!plan_.stopped.empty() && !is_repeated_)
+      add_remark(fmt::format("this also stops the groups {}", quoted_list(plan_.stopped)));
     if (edit_.empty()) edit_ = Edit();  // An empty plan needs no preconditions.
     plan_.transaction.MergeFrom(edit_.done());
     plan_.cause =
@@ -301,8 +303,8 @@ Tree::Key Planner::edited(const std::string& key) const {
   return out;
 }
 
-PlacementSnapshot Planner::placement_snapshot(NodeSet members) const {
-  return PlacementSnapshot(tree_, members, context_.wall_time_ms, context_.load_of);
+Situation Planner::situation() const {
+  return Situation({tree_, context_.members, context_.wall_time_ms, context_.load_of});
 }
 
 const api::Property* Planner::given(std::string_view name) const {

@@ -12,7 +12,7 @@
 
 #include "core/commands/object_lookup.h"
 #include "core/commands/plan.h"
-#include "core/failover/placement/placement_snapshot.h"
+#include "core/failover/placement/admission.h"
 #include "model/properties/property.h"
 #include "model/schema/objects.h"
 #include "model/state/nodes.h"
@@ -43,8 +43,7 @@ class Planner {
   Status node_stop();
   Status node_evict();
   void free_group(const std::string& group, NodeId node);
-  Status check_drain(const NodeRecord& node);
-  void wait_for_drain(Wait::Kind kind, NodeId node);
+  Status plan_drain(const NodeRecord& node, Wait::Kind kind);
   std::vector<std::string> places_of(const NodeRecord& node) const;
   void take_former_places(NodeId now);
   void take_former_place(NodeId now, const std::string& place);
@@ -85,9 +84,12 @@ class Planner {
   Status repeat_for_instances(const std::string& group, bool restarts);
   Status set_parallel();
   Status remove_relations_to_group();
-  Status check_related_move(const PlacementSnapshot& known, const NodeRecord& target);
   Status check_required_groups();
-  void name_dependents();
+  // Adds the running groups that stop with `group` to the plan. With `returns`, the command waits for them.
+  void note_dependents(const std::string& group, bool returns);
+  void note_move(const Situation& now, const std::string& group, NodeId to);
+  bool note_stopped(const std::string& group, bool returns);
+  std::vector<std::string> running_dependents(const std::string& group) const;
   // plan_resource.cc
   Status resource_create();
   Status resource_delete();
@@ -133,6 +135,8 @@ class Planner {
   Status group_restart();
   Status restart(const std::string& group, const std::vector<std::string>& resources);
   bool start_for_repair(const std::string& group, const std::vector<std::string>& resources);
+  void begin_repair(const std::string& group, const std::vector<std::string>& resources);
+  void clear_group_failure(const std::string& group);
   Status check_can_start(const std::string& type) const;
 
   // plan_type.cc
@@ -154,7 +158,7 @@ class Planner {
   Status check_meaning(const Property& property, const Value& value) const;
   Result<bool> flag(std::string_view name, bool fallback) const;  // Reads a boolean property of the command.
   Status only_properties(std::initializer_list<std::string_view> allowed) const;
-  PlacementSnapshot placement_snapshot(NodeSet members) const;
+  Situation situation() const;
   // The values of a key after the changes planned so far.
   Tree::Key edited(const std::string& key) const;
   const api::Property* given(std::string_view name) const;
@@ -170,7 +174,7 @@ class Planner {
   }
   void drop(const std::string& key, std::string_view name);
   void wait_for(Wait::Kind kind, std::string object, NodeId node = {}) {
-    plan_.wait = {kind, std::move(object), node, std::move(plan_.wait.objects)};
+    plan_.wait = {kind, std::move(object), node, std::move(plan_.wait.objects), std::move(plan_.wait.others)};
   }
   std::string describe() const;  // "move group 'web'"
 

@@ -1,7 +1,8 @@
 #include "core/commands/wait.h"
 
+#include "core/failover/placement/admission.h"
 #include "core/failover/placement/policy.h"
-#include "core/failover/placement/relation_state.h"
+#include "core/failover/scheduler/decision.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "model/relations/parallel.h"
@@ -11,6 +12,7 @@
 #include "model/state/node_maintenance.h"
 #include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
+#include "proto/published.h"
 
 namespace holdfast::core {
 namespace {
@@ -51,7 +53,12 @@ WaitResult resource_online(const Tree& tree, NodeSet members, const std::string&
   std::string key = resource_path(name);
   if (!tree.exists(key)) return failed(fmt::format("resource '{}' was deleted", name));
   auto state = effective_resource_state(tree, members, name);
-  if (state == ResourceState::online) return reached();
+  if (state == ResourceState::online) {
+    const auto problem = published_value(tree.get(key, resource::Published), published_name::failed_check);
+    return problem.empty()
+               ? reached()
+               : failed(fmt::format("resource '{}' has failed in maintenance: {}", name, problem));
+  }
   if (!wanted_online(tree, name))
     return failed(fmt::format("resource '{}' was taken offline by another command", name));
   std::string group = tree.get(key, resource::Group);
@@ -92,7 +99,7 @@ WaitResult group_online(const Tree& tree, NodeSet members, const std::string& na
     return failed(fmt::format("group '{}' was taken offline by another command", name));
   if (tree.get(key, group::Failed))
     return failed(with_reason("group '" + name + "' failed", tree.get(key, group::Reason)));
-  if (const auto cause = failover::lasting_stop_cause(tree, name, members); !cause.empty())
+  if (const auto cause = lasting_stop_cause(tree, name, members); !cause.empty())
     return failed(fmt::format("group '{}' cannot start: {}", name, cause));
   auto out = reached();
   for (const auto& resource : tree.resources_of(name)) {
@@ -132,15 +139,33 @@ WaitResult group_runs(const Tree& tree, NodeSet members, const std::string& name
     if (verdict.kind == WaitResult::Kind::pending && out.kind == WaitResult::Kind::reached) out = verdict;
   }
   // A group that its relations keep offline did not run before the move either.
-  if (out.kind == WaitResult::Kind::pending && !failover::lasting_stop_cause(tree, name, members).empty())
+  if (out.kind == WaitResult::Kind::pending && !lasting_stop_cause(tree, name, members).empty())
     return reached();
   return out;
 }
 
+// Reports a failure only when no other group is under way.
+WaitResult others_run(const Tree& tree, NodeSet members, const Wait& wait) {
+  auto out = reached();
+  for (const auto& name : wait.others) {
+    const auto group = failover::read_group(tree, name);
+    WaitResult result = group_runs(tree, members, name);
+    const bool is_stopped = failover::is_stopped(tree, tree.resources_of(name), members);
+    if (const auto cause = is_stopped ? lasting_stop_cause(tree, name, members) : ""; !cause.empty())
+      result = failed(fmt::format("group '{}' does not run again: {}", name, cause));
+    else if (group.exists && group.owner != failover::read_group(tree, failover::leader_of(tree, name)).owner)
+      result = pending(fmt::format("group '{}' has not followed yet", name));
+    if (result.kind == WaitResult::Kind::pending) return result;
+    if (result.kind == WaitResult::Kind::failed) out = result;
+  }
+  return out;
+}
+
 // The answer waits for the return, so that it can say where the group is.
-WaitResult failed_move(const Tree& tree, NodeSet members, const std::string& name) {
+WaitResult failed_move(const Tree& tree, NodeSet members, const Wait& wait, const std::string& name) {
   const Tree::Key& key = tree.key(group_path(name));
-  const WaitResult now = group_runs(tree, members, name);
+  WaitResult now = group_runs(tree, members, name);
+  if (now.kind == WaitResult::Kind::reached) now = others_run(tree, members, wait);
   const std::string outcome =
       now.kind == WaitResult::Kind::reached
           ? fmt::format("the group runs on {}", node_name(tree, NodeId{key.get(group::Owner)}))
@@ -155,7 +180,7 @@ WaitResult groups_run_elsewhere(const Tree& tree, NodeSet members, const Wait& w
   for (const auto& name : wait.objects) {
     const auto group = failover::read_group(tree, name);
     if (group.owner == wait.node && group.move_failed_on.empty() && !group.moving()) continue;
-    auto verdict = group.owner == wait.node && !group.moving() ? failed_move(tree, members, name)
+    auto verdict = group.owner == wait.node && !group.moving() ? failed_move(tree, members, wait, name)
                                                                : group_runs(tree, members, name);
     if (verdict.kind == WaitResult::Kind::pending) return verdict;
     if (verdict.kind == WaitResult::Kind::failed) out = verdict;
@@ -179,13 +204,15 @@ WaitResult restarted(const Tree& tree, NodeSet members, const Wait& wait) {
   return out;
 }
 
-WaitResult group_owner(const Tree& tree, NodeSet members, const std::string& name, NodeId node) {
+WaitResult group_owner(const Tree& tree, NodeSet members, const Wait& wait) {
+  const std::string& name = wait.object;
+  const NodeId node = wait.node;
   std::string key = group_path(name);
   if (!tree.exists(key)) return failed(fmt::format("group '{}' was deleted", name));
   NodeId owner{tree.get(key, group::Owner)};
   const Value* move_to = tree.find_value(key, group::MoveTo);
   if (NodeSet(tree.get(key, group::MoveFailedOn)).contains(node) && (move_to || owner != node))
-    return failed_move(tree, members, name);
+    return failed_move(tree, members, wait, name);
   if (move_to && NodeId{move_to->number()} != node && tree.find_value(key, group::MoveReason))
     return failed(tree.get(key, group::MoveReason));
   if (move_to && NodeId{move_to->number()} != node)
@@ -201,14 +228,20 @@ WaitResult group_owner(const Tree& tree, NodeSet members, const std::string& nam
   return move_to ? pending("the move is being finished") : group_runs(tree, members, name);
 }
 
-WaitResult node_empty(const Tree& tree, NodeId node) {
+// A stopped group that no other node takes blocks nothing.
+WaitResult node_empty(const Tree& tree, NodeSet members, NodeId node) {
+  const Situation now({tree, members});
+  const bool drains = tree.get(node_path(node), node::Draining) || tree.get(node_path(node), node::Stopping);
   std::string owned;
-  for (const auto& name : tree.children("groups"))
-    if (NodeId{tree.get(group_path(name), group::Owner)} == node && !failover::is_instance(tree, name))
-      owned += (owned.empty() ? "'" : ", '") + name + "'";
+  for (const auto& name : tree.children("groups")) {
+    const auto group = failover::read_group(tree, name);
+    if (group.owner != node || failover::is_instance(tree, name)) continue;
+    if (!drains || group.moving() || !failover::is_stopped(tree, tree.resources_of(name), members) ||
+        !decide(now, name).destinations.empty())
+      append_item(owned, ", ", "'" + name + "'");
+  }
   if (owned.empty()) return reached();
   std::string text = fmt::format("node '{}' still owns {}", node_name(tree, node), owned);
-  bool drains = tree.get(node_path(node), node::Draining) || tree.get(node_path(node), node::Stopping);
   return drains ? pending(text) : failed(fmt::format("{} and is not being drained any more", text));
 }
 
@@ -252,6 +285,7 @@ WaitResult judge_instances(const Tree& tree, NodeSet members, const Wait& wait, 
       return pending(with_reason(fmt::format("the instance on {} is being created", node_name(tree, node)),
                                  tree.get(group_path(group), group::Reason)));
     Wait local = wait;
+    local.others.clear();
     local.object = failover::instance_name(tree, wait.object, node);
     const auto is_local = [&](const std::string& name) {
       return tree.get(resource_path(name), resource::Group) == local.object;
@@ -264,9 +298,7 @@ WaitResult judge_instances(const Tree& tree, NodeSet members, const Wait& wait, 
   return out;
 }
 
-}  // namespace
-
-WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait) {
+WaitResult judge_object(const Tree& tree, NodeSet members, const Wait& wait) {
   if (const std::string group = parallel_group_of(tree, wait); !group.empty())
     return judge_instances(tree, members, wait, group);
   switch (wait.kind) {
@@ -277,10 +309,10 @@ WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait) {
     case Wait::Kind::group_offline:
       return group_offline(tree, members, wait.object);
     case Wait::Kind::group_owner:
-      return group_owner(tree, members, wait.object, wait.node);
+      return group_owner(tree, members, wait);
     case Wait::Kind::resource_online:
-      if (const auto cause = failover::lasting_stop_cause(
-              tree, tree.get(resource_path(wait.object), resource::Group), members);
+      if (const auto cause =
+              lasting_stop_cause(tree, tree.get(resource_path(wait.object), resource::Group), members);
           !cause.empty())
         return failed(fmt::format("resource '{}' cannot start: {}", wait.object, cause));
       return resource_online(tree, members, wait.object);
@@ -289,7 +321,7 @@ WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait) {
     case Wait::Kind::node_empty:
       if (auto verdict = groups_run_elsewhere(tree, members, wait); verdict.kind != WaitResult::Kind::reached)
         return verdict;
-      return node_empty(tree, wait.node);
+      return node_empty(tree, members, wait.node);
     case Wait::Kind::restarted:
       return restarted(tree, members, wait);
     case Wait::Kind::node_gone:
@@ -313,6 +345,13 @@ WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait) {
     }
   }
   return failed("unknown kind of wait");
+}
+
+}  // namespace
+
+WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait) {
+  const WaitResult own = judge_object(tree, members, wait);
+  return own.kind == WaitResult::Kind::reached ? others_run(tree, members, wait) : own;
 }
 
 }  // namespace holdfast::core

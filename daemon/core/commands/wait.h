@@ -30,6 +30,7 @@ struct Wait {
   std::string object;
   NodeId node;
   std::vector<std::string> objects = {};
+  std::vector<std::string> others = {};  // Groups that ran before the command, and must run again.
 
   bool starts_resources() const {
     return kind == Kind::group_online || kind == Kind::group_owner || kind == Kind::resource_online ||

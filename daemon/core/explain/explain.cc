@@ -4,10 +4,11 @@
 
 #include "base/text/shell_word.h"
 #include "core/explain/explain_relations.h"
+#include "core/failover/placement/admission.h"
 #include "core/failover/placement/history.h"
-#include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
+#include "core/failover/scheduler/decision.h"
 #include "core/fencing/fencing_status.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
@@ -57,13 +58,9 @@ std::string group_start_problem(const ClusterContext& around, const std::string&
     return "the cluster is in maintenance, so no resource is started or moved";
   if (key.get(group::Maintenance))
     return fmt::format("group '{}' is in maintenance, so its resources are not started or moved", group);
-  if (!failover::read_group(tree, group).repair.empty())
-    return fmt::format("{}; the group is under repair. Continue with: holdfast group online {}",
-                       key.get(group::Reason), group);
   if (key.get(group::Failed))
-    return fmt::format("{}; the group is retried when a node becomes ready, and after RetryPeriodOnFailure{}",
-                       key.text(group::Reason, fmt::format("group '{}' has failed", group)),
-                       lacked_by_members(around, group));
+    return key.text(group::Reason, fmt::format("group '{}' has failed", group)) +
+           lacked_by_members(around, group);
   if (!around.members.contains(owner) && in_maintenance(tree, owner))
     return fmt::format("the owner '{}' is away in maintenance {}", node_name(tree, owner),
                        maintenance_end(tree, owner));
@@ -78,9 +75,8 @@ std::string group_start_problem(const ClusterContext& around, const std::string&
   const auto resources = tree.resources_of(group);
   if (!failover::is_stopped(tree, resources, around.members)) return {};
   if (failover::cold_start_wait(tree, facts, around.wall_ms).ns > 0) return key.get(group::Reason);
-  if (const auto permission = failover::permission_to_start(tree, resources, owner, around.wall_ms);
-      !permission.ok())
-    return fmt::format("the owner '{}' {}", node_name(tree, owner), permission.text());
+  if (const auto ban = start_ban(around, facts, resources); !ban.empty())
+    return fmt::format("the owner '{}' {}", node_name(tree, owner), ban);
   if (const auto other = failover::awaited_group(tree, facts, around.members, {}, around.wall_ms);
       !other.empty())
     return fmt::format("group '{}' starts after group '{}', which is {}", group, other,
@@ -127,51 +123,22 @@ void say_why_not_online(const ClusterContext& around, const std::string& resourc
   }
 }
 
-// Returns why a group has not failed back yet, or an empty string if no failback is due.
-std::string failback_wait(const ClusterContext& around, const std::string& group) {
-  const Tree::Key& key = around.tree.key(group_path(group));
-  const NodeId to{key.get(group::FailbackTo)};
-  if (to.is_none() || to.value == key.get(group::Owner)) return {};
-  const PlacementSnapshot placement_snapshot(around.tree, around.members, around.wall_ms, around.load_of);
-  std::string cause = fmt::format("the group must run, and the node must be healthy for FailbackDelay ({} s)",
-                                  key.get(group::FailbackDelay));
-  if (const Fitness fitness = placement_snapshot.fitness(to, around.tree.resources_of(group)); !fitness.ok())
-    cause = "the node " + fitness.text();
-  else if (failover::is_quarantined(around.tree, to, around.wall_ms))
-    cause = "the node is in quarantine";
-  else if (failover::failback_limit_reached(key, around.wall_ms))
-    cause = "the group has failed back too often within FailoverPeriod";
-  else if (!failover::in_failback_window(around.tree, group_path(group), around.wall_ms))
-    cause = "the failback window is closed (FailbackWindowStart, FailbackWindowEnd, FailbackDays)";
-  return fmt::format("a failback to '{}' is waiting: {}", node_name(around.tree, to), cause);
+void explain_decision(const Situation& now, const std::string& group, api::Explanation* out) {
+  const NodeId owner{now.tree.get(group_path(group), group::Owner)};
+  for (const NodeId node : now.members - NodeSet::of(owner))
+    if (const std::string why = now.snapshot().own_connectivity(group, node).why; !why.empty())
+      out->add_because(fmt::format("node '{}' has poor connectivity: {}", node_name(now.tree, node), why));
+  // The rules for the leader also decide for its followers.
+  for (const auto& name : std::set{group, now.relations().placed_with(group)})
+    for (const auto& wait : decide(now, name).waits)
+      if (!is_in(wait, out->because()))
+        out->add_because(name == group ? wait : fmt::format("group '{}' (SameNodeAs): {}", name, wait));
 }
 
-void explain_connectivity(const ClusterContext& around, const std::string& group, api::Explanation* out) {
-  const auto facts = failover::read_group(around.tree, group);
-  for (const NodeId node : around.members) {
-    const GroupConnectivity reported = by_group(read_connectivity(around.tree, node))[group];
-    if (reported.why.empty()) continue;
-    std::string text =
-        fmt::format("node '{}' has poor connectivity: {}", node_name(around.tree, node), reported.why);
-    if (node == facts.owner && !facts.moving()) {
-      const auto resources = around.tree.resources_of(group);
-      std::string cause = failover::connectivity_move_problem(around.tree, facts, resources);
-      const PlacementSnapshot snapshot(around.tree, around.members, around.wall_ms, around.load_of);
-      if (cause.empty())
-        cause = place(snapshot.question(group, resources, PlacementCause::connectivity, NodeSet::of(node)))
-                        .chosen.is_none()
-                    ? "no available node has confirmed a better connectivity"
-                    : "a recent move to the better node was undone";
-      text += "; the group stays because " + cause;
-    }
-    out->add_because(std::move(text));
-  }
-}
-
-void fill_nodes(const ClusterContext& around, const std::string& group, api::Explanation* out) {
+void fill_nodes(const Situation& around, const std::string& group, api::Explanation* out) {
   const NodeId owner{around.tree.get(group_path(group), group::Owner)};
   const bool up = around.members.contains(owner);
-  const PlacementSnapshot placement_snapshot(around.tree, around.members, around.wall_ms, around.load_of);
+  const PlacementSnapshot& placement_snapshot = around.snapshot();
   const auto placement = place(
       placement_snapshot.joint_question(group, up ? PlacementCause::manual : PlacementCause::node_failure,
                                         up ? NodeSet::of(owner) : NodeSet()));
@@ -282,9 +249,9 @@ Result<api::Explanation> explain(const ClusterContext& around, const api::WhyReq
       say_why_not_online(around, name, out.mutable_because());
   }
   explain_fencing(tree, around.members, around.wall_ms, group, &out);
-  explain_connectivity(around, group, &out);
-  if (auto waiting = failback_wait(around, group); !waiting.empty()) out.add_because(std::move(waiting));
-  fill_nodes(around, group, &out);
+  const Situation now(around);
+  explain_decision(now, group, &out);
+  fill_nodes(now, group, &out);
   fill_moves(tree, group, &out);
   fill_happened(group, resource.empty() ? resources : std::vector<std::string>{resource}, remembered, &out);
   return out;

@@ -1,42 +1,18 @@
 #include "core/explain/explain_relations.h"
 
 #include "base/text/shell_word.h"
-#include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/placement/relation_state.h"
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"
 
 namespace holdfast::core {
-namespace {
-
-std::string separation_wait(const ClusterContext& around, const PlacementSnapshot& snapshot,
-                            const failover::GroupFacts& group, const std::string& neighbour) {
-  const Tree& tree = around.tree;
-  if (!failover::runs_as_wanted(tree, failover::read_group(tree, neighbour), around.members, around.wall_ms))
-    return "the group stays until that group is online";
-  const NodeSet failed_on = failover::recent_failures(tree, group.name, around.wall_ms);
-  std::string wait = "no other node is available without a penalty";
-  for (const auto& node :
-       snapshot.joint_question(group.name, PlacementCause::relation, NodeSet::of(group.owner)).nodes) {
-    if (!node.welcome()) continue;
-    if (!failed_on.contains(node.id))
-      return fmt::format("the group moves when '{}' has been healthy for a minute, or for FailbackDelay",
-                         node.name);
-    wait = fmt::format(
-        "the group has failed on '{}' within FailoverPeriod. Try again with: holdfast group online {}",
-        node.name, shell_word(group.name));
-  }
-  return wait;
-}
-
-}  // namespace
 
 void explain_relations(const ClusterContext& around, const std::string& group, api::Explanation* out) {
   const Tree& tree = around.tree;
-  const PlacementSnapshot snapshot(tree, around.members, around.wall_ms, around.load_of);
-  if (!snapshot.relations().contains(group) || failover::is_parallel(tree, group)) return;
-  failover::RelationState state(tree, snapshot.relations(), around.members, around.wall_ms);
+  const failover::Relations relations(tree);
+  if (!relations.contains(group) || failover::is_parallel(tree, group)) return;
+  failover::RelationState state(tree, relations, around.members, around.wall_ms);
   const auto facts = failover::read_group(tree, group);
   const auto is_stopped = [&](const std::string& name) {
     return failover::is_stopped(tree, tree.resources_of(name), around.members);
@@ -45,7 +21,7 @@ void explain_relations(const ClusterContext& around, const std::string& group, a
   if (failover::should_run(tree, group)) {
     if (std::string cause = stopped ? state.start_problem(group) : state.stop_cause(group); !cause.empty())
       out->add_because(std::move(cause));
-    for (const auto& other : snapshot.relations().of(group).displaces)
+    for (const auto& other : relations.of(group).displaces)
       if (stopped && failover::read_group(tree, other).owner == facts.owner && !is_stopped(other))
         out->add_because(fmt::format("the group starts after group '{}' has stopped (ApartFrom)", other));
   }
@@ -53,10 +29,6 @@ void explain_relations(const ClusterContext& around, const std::string& group, a
     for (const auto& other : state.stoppable_dependents(facts))
       if (!is_stopped(other.name))
         out->add_because(fmt::format("the group stops after group '{}', which requires it", other.name));
-  if (const std::string other = state.unwanted_neighbour(group); !other.empty() && !facts.moving())
-    out->add_because(fmt::format("node '{}' also has group '{}' (PreferApartFrom): {}",
-                                 node_name(tree, facts.owner), other,
-                                 separation_wait(around, snapshot, facts, other)));
 }
 
 void explain_instances(const ClusterContext& around, const std::string& group, api::Explanation* out) {
@@ -72,6 +44,7 @@ void explain_instances(const ClusterContext& around, const std::string& group, a
     }
     const std::string instance = failover::instance_name(tree, group, id);
     const GroupState state = derive_group_state(tree, instance, around.members);
+    node->set_can(state != GroupState::failed);
     node->set_why(fmt::format("has the instance '{}', which is {}", instance, objects::to_string(state)));
     if (state != GroupState::online && failover::is_instance(tree, instance))
       out->add_because(fmt::format("instance '{}' is {}. Show the cause with: holdfast why group {}",

@@ -1,5 +1,5 @@
-// Previews a failure or command (`holdfast whatif`). The real scheduler runs on a copy of the database, in a
-// cluster where every order succeeds at once.
+// Previews a failure or command (`holdfast whatif`). The scheduler's decide() runs on a copy of the database,
+// in a cluster where every order succeeds at once.
 #pragma once
 
 #include "base/error.h"

@@ -51,8 +51,8 @@ void FailoverManager::on_monitor_died(const MonitorDied& death, Instant now) {
   look_again();
 }
 
-void FailoverManager::on_left_swept(const LeftSwept& swept) {
-  executor_.left_swept(swept);
+void FailoverManager::on_left_swept(const LeftSwept& swept, Instant now) {
+  executor_.left_swept(swept, now);
   look_again();
 }
 

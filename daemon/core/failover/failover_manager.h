@@ -25,7 +25,7 @@ class FailoverManager {
   void adopt(const monitor::Handover& handover, Instant now);
   bool on_probation() const { return executor_.on_probation(); }
   void on_monitor_died(const MonitorDied& death, Instant now);
-  void on_left_swept(const LeftSwept& swept);
+  void on_left_swept(const LeftSwept& swept, Instant now);
   // This node was paused when it was removed, so the departure does not count towards a quarantine.
   void excuse_departure() { executor_.excuse_departure(); }
   // The monitors that should run in addition to the shared monitor.
@@ -47,6 +47,7 @@ class FailoverManager {
   const std::string& beside_owner() const { return executor_.beside_owner(); }
   std::vector<std::string> held() const { return executor_.held(); }
   Instant guard_until() const { return executor_.guard_until(); }
+  ClusterContext context(Instant now) const { return group_scheduler_.context(now); }
   void on_time(Instant now);
   Instant next_deadline() const;
   void check_invariants() const { executor_.check_invariants(); }

@@ -126,6 +126,8 @@ bool Membership::note_peer(PeerInfo& peer, Incarnation incarnation, int network,
   peer.stopping = hb.stopping();
   peer.records_incarnation = hb.records_incarnation();
   peer.runs_resources = hb.runs_resources();
+  const auto member_ms = static_cast<int64_t>(std::min<uint64_t>(hb.member_ms(), UINT32_MAX));
+  peer.member_since = member_ms == 0 ? Instant() : received_at - Duration::milliseconds(member_ms);
   peer.applied = hb.applied_sequence();
   peer.lease = Duration::milliseconds(hb.lease_ms());
   // A joining node may receive the groups of a node that was just removed, so it adopts the members' wait.
@@ -329,6 +331,7 @@ wire::Heartbeat Membership::make_heartbeat(Instant now) const {
   if (!left_.filter.empty()) hb.set_left_filter(left_.filter);
   hb.set_stopping(stopping_);
   hb.set_records_incarnation(true);
+  if (!view_.members.empty()) hb.set_member_ms(static_cast<uint64_t>((now - member_since_).ms()) + 1);
   hb.set_runs_resources(!quorum_.reaches() && events_.runs_resources());
   hb.set_quorum_created_ms(quorum_.created_ms());
   if (view_.members.empty()) *hb.mutable_replica() = replica_;
@@ -429,6 +432,7 @@ void Membership::install(const View& view, Instant now) {
     for (const auto& [id, incarnation] : regroup_->joiners)
       joiners_missing = joiners_missing || !view.contains(id, incarnation);
   if (joiners_missing) join_blocked_until_ = now + join_pause;
+  if (previous.members.empty()) member_since_ = now;
   view_ = view;
   highest_promise_ = std::max(highest_promise_, view.epoch.value);
   regroup_.reset();

@@ -95,6 +95,7 @@ struct PeerInfo {
   NodeSet diverged;
   bool stopping = false;
   bool runs_resources = false;
+  Instant member_since;  // Never, unless its heartbeats report it.
   bool records_incarnation = false;
   uint64_t applied = 0;  // sequence of the newest update that is in its database
   Duration lease;        // The longest lease that it may still have.
@@ -279,6 +280,7 @@ class Membership {
   std::string phase_reason_;
   std::string readiness_problem_;
   View view_;
+  Instant member_since_;
   std::map<NodeId, PeerInfo> peers_;
   std::optional<Regroup> regroup_;
   RegroupCause last_cause_ = RegroupCause::none;

@@ -224,6 +224,8 @@ inline constexpr Duration failback_recheck_after = Duration::seconds(10);
 inline constexpr Duration proven_after = Duration::seconds(10);
 // A command that starts resources succeeds only if they are still online after this time.
 inline constexpr Duration start_confirmed_after = Duration::milliseconds(250);
+// The first pause before a failed group is retried, if RetryPeriodOnFailure is unset.
+inline constexpr Duration first_retry_after = Duration::seconds(60);
 // QuarantineThreshold counts the unexpected departures within this period.
 inline constexpr Duration departures_period = Duration::seconds(3600);
 // The allowed duration of node maintenance.

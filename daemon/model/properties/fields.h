@@ -98,6 +98,15 @@ inline constexpr NumberField ReturnTo{"ReturnTo"}, ReturnGeneration{"ReturnGener
     MoveFailedOn{"MoveFailedOn"}, RepairOf{"RepairOf"};
 inline constexpr ListField FailedBeforeMove{"FailedBeforeMove"}, Repair{"Repair"};
 inline constexpr TextField MoveFailure{"MoveFailure"};
+inline constexpr NumberField MoveFailedAt{"MoveFailedAt"};
+// See model/state/retries.h.
+inline constexpr NumberField TriedOn{"TriedOn"}, RetriedOn{"RetriedOn"}, RetryAwaits{"RetryAwaits"},
+    Retries{"Retries"}, FailedResourcesOf{"FailedResourcesOf"};
+inline constexpr ListField FailedResources{"FailedResources"};
+// The group has been online, and so may move its leader.
+inline constexpr FlagField HasRun{"HasRun"};
+// In this generation, an administrator has overridden ClusterEnforcedAntiAffinity.
+inline constexpr NumberField ForcedGeneration{"ForcedGeneration"};
 // In this generation, the owner runs or is about to start a group that has Requires.
 inline constexpr NumberField ActiveGeneration{"ActiveGeneration"};
 // The nodes that a related group has left after a failure, and the time of the last such failure.

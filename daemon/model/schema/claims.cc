@@ -9,6 +9,7 @@
 #include "model/properties/ip_text.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
+#include "model/state/retries.h"
 
 namespace holdfast::core::failover {
 namespace {
@@ -65,7 +66,8 @@ bool may_be_running(const Tree& tree, const std::string& resource) {
   const ResourceState state = resource_state(tree, resource);
   if (state != ResourceState::offline && state != ResourceState::failed) return true;
   const bool wanted = key.number(resource::PersistentState, group.number(group::PersistentState)) != 0;
-  return (wanted && !group.get(group::Failed)) || !read_left(tree, resource).empty();
+  return (wanted && !is_kept_down(tree, read_group(tree, key.get(resource::Group)), resource)) ||
+         !read_left(tree, resource).empty();
 }
 
 std::multimap<std::string, std::string> former_claims(const Tree& tree) {

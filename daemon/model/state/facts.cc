@@ -63,7 +63,8 @@ ResourceFacts read_resource(const Tree& tree, const std::string& resource) {
   facts.is_alive_ms = common(key, type, thorough);
   facts.tolerated_check_failures = key.get(resource::ToleratedCheckFailures);
   facts.restart_request = restart_request(tree, key);
-  facts.retry_period_ms = key.get(resource::RetryPeriodOnFailure);
+  if (key.find(resource::RetryPeriodOnFailure))
+    facts.retry_period_ms = key.get(resource::RetryPeriodOnFailure);
   facts.deadlock_timeout = ms(common(key, type, resource::DeadlockTimeout));
   if (key.find(resource::SeparateMonitor)) facts.separate_monitor = key.get(resource::SeparateMonitor);
   return facts;
@@ -76,6 +77,11 @@ bool guarded(const Tree& tree, const ResourceFacts& resource) {
   return std::any_of(resource.dependencies.begin(), resource.dependencies.end(), [&](const auto& provider) {
     return traits_of(tree.get(resource_path(provider), resource::Type)).disk_fenced;
   });
+}
+
+bool is_storage(std::string_view type) {
+  const TypeTraits traits = traits_of(type);
+  return traits.disk_fenced || traits.fenced_by_provider;
 }
 
 std::string monitor_of(const Tree& tree, const ResourceFacts& resource, bool alone) {
@@ -109,6 +115,8 @@ GroupFacts read_group(const Tree& tree, const std::string& group) {
   facts.move_failed_on = NodeSet(key.get(group::MoveFailedOn));
   if (facts.failed && key.get(group::RepairOf) == key.get(group::FailedSince))
     facts.repair = key.get(group::Repair);
+  if (facts.failed && key.get(group::FailedResourcesOf) == key.get(group::FailedSince))
+    facts.failed_resources = key.get(group::FailedResources);
   return facts;
 }
 

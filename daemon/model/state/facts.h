@@ -36,7 +36,7 @@ struct ResourceFacts {
   uint64_t looks_alive_ms = 0;
   uint64_t is_alive_ms = 0;
   uint64_t tolerated_check_failures = 0;
-  uint64_t retry_period_ms = 0;  // `infinite`: never
+  std::optional<uint64_t> retry_period_ms;  // see retries.h
   Duration deadlock_timeout;
   std::optional<bool> separate_monitor;  // inherited from the type if absent
 };
@@ -60,7 +60,8 @@ struct GroupFacts {
   std::vector<std::string> dependencies;  // groups that must be online before this group starts
   NodeId return_to;                       // none unless a planned move has yet to succeed; see supervised.h
   NodeSet move_failed_on;
-  std::vector<std::string> repair;  // resources that run although the group has failed
+  std::vector<std::string> repair;            // if not empty, the only resources that run in the failed group
+  std::vector<std::string> failed_resources;  // of a failed group; empty if unknown
 
   bool moving() const { return !move_to.is_none() && move_to != owner; }
   bool released() const { return generation != 0 && released_generation == generation; }
@@ -80,6 +81,8 @@ ResourceFacts read_resource(const Tree& tree, const std::string& resource);
 GroupFacts read_group(const Tree& tree, const std::string& group);
 // True for disks and the file systems on them. The target fences a removed node, even if it keeps running.
 bool guarded(const Tree& tree, const ResourceFacts& resource);
+// True for disks, mirrors, LUKS volumes, volume groups and file systems.
+bool is_storage(std::string_view type);
 // Returns the name of the monitor that runs the resource (local_monitors.h). With `alone`, the default is a
 // separate monitor.
 std::string monitor_of(const Tree& tree, const ResourceFacts& resource, bool alone);

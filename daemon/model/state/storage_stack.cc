@@ -174,7 +174,7 @@ void pair_mirror_halves(std::vector<ResourceFacts>& resources) {
     if (other == other_half.end() || half.type != physical_disk::type_name) continue;
     half.other_half = other->second;
     if (half.retry_period_ms != infinite)
-      half.retry_period_ms = std::min(half.retry_period_ms, retry_period_ms);
+      half.retry_period_ms = std::min(half.retry_period_ms.value_or(retry_period_ms), retry_period_ms);
   }
 }
 

@@ -195,6 +195,7 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   void set_finding(std::string_view name, const std::string& text);
   void report_published();
   void call_offline(Instant now);
+  void extend_blocked_check(Instant now);
   bool tolerates(Step step, const std::string& why);
   void failed(const std::string& why, Instant now, uint32_t error = HOLDFAST_IO, bool is_stopping = false);
   bool stops_after_failure() const;

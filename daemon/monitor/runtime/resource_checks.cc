@@ -65,7 +65,9 @@ void Resource::finished_check(Step step, const Outcome& outcome, Instant now) {
 bool Resource::tolerates(Step step, const std::string& why) {
   auto* up = std::get_if<Up>(&life_);
   const uint32_t limit = configured_.tolerated_check_failures();
-  if (up == nullptr || step == Step::event || up->failed_checks >= limit) return false;
+  if (up == nullptr || step == Step::event) return false;
+  if (configured_.awaits_storage()) return true;
+  if (up->failed_checks >= limit) return false;
   up->thorough_failed = up->thorough_failed || step == Step::is_alive;
   around_.log(LOG_WARNING, name_,
               fmt::format("Tolerating failed check {} of {} (ToleratedCheckFailures): {}",
@@ -96,11 +98,19 @@ void Resource::failed(const std::string& why, Instant now, uint32_t error, bool 
   call_->deadline = now + cancel_timeout;
 }
 
+// A check that touches a silent disk blocks until the disk answers. holdfastd limits that wait.
+void Resource::extend_blocked_check(Instant now) {
+  if (!configured_.awaits_storage() || !call_ || !std::holds_alternative<Up>(life_)) return;
+  call_->deadline = now + pending_timeout_;
+  call_->time_limit.begin(now + deadlock_timeout_);
+}
+
 void Resource::refresh(const Order& order, Instant now) {
   auto* up = std::get_if<Up>(&life_);
   if (up == nullptr || order.generation() != generation_) return;
   if (configured_.maintenance() && !order.maintenance()) up->is_alive_at = now;
   if (plugin_.review() != nullptr) up->review_at = now;
+  extend_blocked_check(now);
   configured_ = order;
 }
 

@@ -160,6 +160,7 @@ void Resource::tick(Instant now) {
                fmt::format("The forced stop has not finished within 10 s. {}", verdict.message), true);
   }
   settle(now);
+  extend_blocked_check(now);
   if (call_ && !call_->given_up && now >= call_->deadline) give_up_call(now);
   check(now);
 }

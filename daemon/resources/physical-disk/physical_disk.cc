@@ -158,6 +158,7 @@ class PhysicalDisk : public sdk::Instance {
     std::lock_guard lock(mutex_);
     good_at_ = uptime_now();
     nvme_ = nvme;
+    host_.publish_if_set("Unreachable", "");
     host_.publish("Device", node);
     host_.publish("Identity", device.identity);
     return fmt::format("Disk {} is reserved for this node.", device.identity);
@@ -252,8 +253,9 @@ class PhysicalDisk : public sdk::Instance {
     if (!checked && checked.error().code == ErrorCode::conflict && !gate.empty())
       if (auto closed = gates::close_gate(gate, gate_limit); !closed) host_.warn(closed.error().text());
     // The disk may return without its reservation, so a mirror must not add it before the next good check.
-    host_.publish_if_set("Unreachable", mirror_half_ && !checked ? "1" : "");
+    host_.publish_if_set("Unreachable", checked ? "" : "1");
     std::lock_guard lock(mutex_);
+    is_silent_ = !checked && checked.error().code != ErrorCode::conflict;
     if (checked) {
       good_at_ = uptime_now();
       return {};
@@ -264,7 +266,8 @@ class PhysicalDisk : public sdk::Instance {
       host_.warn(checked.error().text() + "; trying again");
       return {};
     }
-    stop_queueing(device);
+    // holdfastd may tolerate this failure of a whole disk, so its writes stay queued until it is stopped.
+    if (mirror_half_) stop_queueing(device);
     return fail(checked.error().code, fmt::format("The disk has not answered for {} ms: {}",
                                                   (uptime_now() - good_at_).ms(), checked.error().text()));
   }
@@ -494,6 +497,7 @@ class PhysicalDisk : public sdk::Instance {
   Current leave() {
     std::lock_guard lock(mutex_);
     leaving_ = true;
+    if (std::exchange(is_silent_, false)) stop_queueing(device_);
     return {worker_, device_, own_, gate_};
   }
   std::shared_ptr<NvmeDisk> forget() {
@@ -526,6 +530,7 @@ class PhysicalDisk : public sdk::Instance {
   ReservationKey own_;
   std::string gate_;  // its name; empty: there is none
   bool leaving_ = false;
+  bool is_silent_ = false;  // the last check got no answer
   Instant good_at_;
 };
 

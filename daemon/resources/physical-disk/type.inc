@@ -5,6 +5,7 @@ NUMBER(physical_disk, DiskArbInterval, 3, "Time between two checks of the reserv
 NUMBER(physical_disk, CommandTimeout, 2000, "Timeout for a command to the disk", .range(50, 60000).in("ms"))
 NUMBER(physical_disk, AcquireTimeout, 90000, "Timeout for taking over the disk. A disk that never responds fails sooner", .range(100, 600000).in("ms"))
 NUMBER(physical_disk, UnreachableTolerance, 45000, "How long the disk may be unreachable before the resource fails. Allow for a controller failover", .range(0, 600000).in("ms"))
+NUMBER(physical_disk, SharedOutageTolerance, 300000, "How long the disk may be unreachable while the quorum does not answer, or no other node reaches the disk. If unset, an UnreachableTolerance that is set applies instead", .range(0, 3600000).in("ms").at_once().from_level(5))
 TEXT(physical_disk, InitiatorName, "", "Initiator name for iscsi:// devices. If empty, derived from the node name")
 NUMBER(physical_disk, IsidQualifier, 1, "Number that distinguishes sessions of one initiator, for iscsi:// devices", .range(0, 65535))
 NUMBER(physical_disk, MaxIoLatency, 1000, "slowest tolerated I/O", .range(1000, 60000).in("ms").left_out("a disk fails when it does not answer, not when it is slow"))

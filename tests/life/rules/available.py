@@ -34,6 +34,21 @@ class Available(Rule):
             if missing:
                 stopped = sorted(service for service in self.expected(now, group, missing[0]) if missing[0] not in now.nodes_of(service))
                 yield f"group {group} does not run {', '.join(stopped)}, although {' and '.join(missing)} could run it"
+            elif not suitable and (stopped := sorted(self.working(outcome, group) - self.running(now, group))):
+                yield f"group {group} has no node, and does not keep {', '.join(stopped)} running"
+
+    def working(self, outcome: Outcome, group: str) -> set[str]:
+        """The services that a failed group must keep running on its owner."""
+        now, config, failures = outcome.after, outcome.after.config, self.history.failures
+        node = now.owner(group)
+        if config.is_parallel(group) or node not in now.members or node not in failures.exhausted[group] or now.owner(config.leader(group)) != node:
+            return set()
+        if not self.requirements_run(now, group, node) or self.is_occupied(now, group, node):
+            return set()
+        if not all(config.allows(name, node) for name in config.members(group)):
+            return set()
+        failed = {name for name in config.members(group) if failures.counts[name] or name in now.nodes[node].broken}
+        return {service for service in config.wanted(group) if not config.dependencies(service) & failed}
 
     def expected(self, now: Observation, group: str, node: str) -> set[str]:
         """The wanted services, without those that fail alone or may not run on the node of their running group."""

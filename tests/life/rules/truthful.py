@@ -111,6 +111,11 @@ def shown_online(status: dict, service: str) -> set[str]:
 def is_refusal(command: Command, outcome: Outcome) -> bool:
     if command.status == 1 and command.verb in STARTING_VERBS:
         faults = any(node.broken or node.cut_links for node in outcome.after.nodes.values())
+        config = outcome.after.config
+        # The order stands, although a running group cannot start a resource that may not run on its node.
+        if command.verb in ("group online", "resource online"):
+            group = command.target if command.verb == "group online" else config.group_of(command.target)
+            faults = faults or any(not config.allows(name, node) for name in config.wanted(group) for node in outcome.after.group_nodes(group))
         # These commands exit with 1 after their start only if a service has failed.
         all_or_nothing = len(outcome.step.commands) == 1 and command.verb in ("group move", "group restart", "resource restart")
         events = [event for event in outcome.events if not all_or_nothing or event.kind in ("failed", "killed")]

@@ -12,7 +12,6 @@
 #include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/parameters.h"
-#include "model/state/storage_stack.h"
 
 namespace holdfast::core {
 
@@ -60,7 +59,8 @@ void Executor::reset_states(Edit& edit) const {
     if (group.get(group::Owner) != host_.self().value) return;
     for (const auto& resource : tree.resources_of(name)) {
       const auto local = locals_.find(resource);
-      if ((local != locals_.end() && local->second.phase != Phase::closed) ||
+      if ((local != locals_.end() &&
+           (local->second.order != 0 || !local->second.machine.is<Machine::Offline>())) ||
           resource_state(tree, resource) == ResourceState::offline)
         continue;
       const std::string path = resource_path(resource);
@@ -91,7 +91,7 @@ size_t Executor::evaluate(Instant now) {
   runs_.clear();
   relation_state_.reset();
   if (lost_) {
-    for (auto& [name, local] : locals_) watch_deadlines(name, local, now);
+    for (auto& [name, local] : locals_) settle(name, local, now);
     return 0;
   }
   if (!host_.ready() && !(stopping_ && announced_)) return 0;
@@ -146,9 +146,7 @@ void Executor::drop_deleted(Instant now) {
     }
     if (active(local)) {
       deleted_.push_back(it->first);
-      watch_deadlines(it->first, local, now);
-      if (local.phase != Phase::terminating && local.phase != Phase::stuck && ready(local))
-        send(it->first, local, monitor::Order::TERMINATE, now);
+      terminate(it->first, local, now);
       ++it;
       continue;
     }
@@ -161,27 +159,19 @@ void Executor::drop_deleted(Instant now) {
 // The instance in the monitor has the plug-in, and the generation, of the resource as it was opened.
 void Executor::retire_if_replaced(const std::string& name, Local& local, Instant now) {
   if (!local.replaced) return;
-  if (active(local)) {
-    if (local.phase != Phase::terminating && local.phase != Phase::stuck)
-      send(name, local, monitor::Order::TERMINATE, now);
-    return;
-  }
+  if (active(local)) return terminate(name, local, now);
   close_instance(name, local);
-  start_over(local);
+  local.machine = Machine();
   local.replaced = local.alone = local.started_here = false;
-  local.message.clear();
 }
 
 bool Executor::is_stopping() const {
   return stopping_ || host_.database().get(node_path(host_.self()), node::Stopping);
 }
 
+// A stopping node keeps nothing online. Groups that cannot move are stopped in order.
 bool Executor::group_may_run(const GroupFacts& group) const {
-  if (group.owner != host_.self() || group.released() || group.moving() || group.failed ||
-      group.failover_wanted() || failover_asked_.count(group.name))
-    return false;
-  // A stopping node keeps nothing online. Groups that cannot move are stopped in order.
-  return !is_stopping();
+  return group.owner == host_.self() && !group.released() && !group.moving() && !is_stopping();
 }
 
 void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::string>& names, Instant now) {
@@ -192,38 +182,39 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
       it->second.wanted = it->second.started_here = false;
       if (active(it->second)) dirty_groups_.add(group.name);
       if (std::exchange(it->second.uses_files, false)) host_.files_lost(name);
-      if (it->second.left && host_.members().contains(group.owner) &&
+      if (it->second.machine.is<Machine::Orphaned>() && host_.members().contains(group.owner) &&
           !failover::guarded(host_.database(), failover::read_resource(host_.database(), name)))
         beside_owner_ = name;
-      watch_deadlines(name, it->second, now);
-      // The group has another owner, so this resource must stop at once.
-      if (active(it->second) && it->second.phase != Phase::terminating && it->second.phase != Phase::stuck)
-        send(name, it->second, monitor::Order::TERMINATE, now);
+      terminate(name, it->second, now);  // R1
     }
     unpublished_since_.erase(group.name);
     stop_waits_.erase(group.name);
     return;
   }
   GroupRun run = read_run(group, names, now);
-  if (!run.may_run || !failover::wanted_online(host_.database(), group, names)) end_turn(group);
+  if (!is_in(true, run.goals)) end_turn(group);
+  follow_outages(run, now);
   for (size_t i = 0; i < names.size(); ++i) evaluate_resource(run, i, now);
   for (size_t i = 0; i < names.size(); ++i) refresh(names[i], *run.locals[i]);
   publish(run, names, now);
-  if (run.may_run && !run.awaits_dependents && at_rest(group, names)) return;
+  if (run.may_run && !run.awaits_dependents && at_rest(run, now)) return;
   dirty_groups_.add(group.name);
-  wake(failover::next_veto_check(host_.database(), names, host_.wall_time_ms(), now));
+  if (const auto veto_ends = failover::next_veto_check(host_.database(), names, host_.wall_time_ms()))
+    wake(now + *veto_ends);
   runs_.insert_or_assign(group.name, std::move(run));
 }
 
 // For a group that may run here, returns true if all resources are in their wanted and published state.
-bool Executor::at_rest(const GroupFacts& group, const std::vector<std::string>& resources) const {
-  if (busy_.contains(group.name) || unpublished_since_.contains(group.name)) return false;
-  return std::all_of(resources.begin(), resources.end(), [&](const std::string& name) {
-    const Local& local = locals_.at(name);
-    const bool as_wanted = local.wanted ? local.phase == Phase::online : !active(local);
-    return as_wanted && !local.exhausted && !local.play_failure && !local.count_failure &&
-           local.clear_in == group.generation && host_.files_kept(name);
-  });
+bool Executor::at_rest(const GroupRun& run, Instant now) const {
+  if (busy_.contains(run.group.name) || unpublished_since_.contains(run.group.name)) return false;
+  for (size_t i = 0; i < run.locals.size(); ++i) {
+    const Local& local = *run.locals[i];
+    if (!(local.wanted ? online(local) : local.machine.is<Machine::Offline>()) || local.machine.must_fail() ||
+        local.outage.is_open(now) || local.clear_in != run.group.generation ||
+        !host_.files_kept(run.resources[i].name))
+      return false;
+  }
+  return true;
 }
 
 // The request is derived each time, so it is repeated if the destination dies.
@@ -236,42 +227,17 @@ void Executor::ask_for_failover(const GroupFacts& group, const Resources& resour
     return;
   for (const auto& facts : resources) {
     const Local& local = locals_[facts.name];
-    if (local.phase != Phase::failed || !local.exhausted) continue;
+    if (!local.machine.is<Machine::Exhausted>()) continue;
     if (const auto other = locals_.find(facts.other_half);
-        other != locals_.end() && (active(other->second) || other->second.restarting))
+        other != locals_.end() && (active(other->second) || other->second.machine.is<Machine::Restarting>()))
       continue;  // The mirror decides whether it can run on its other half.
     if (!facts.persistent.value_or(group.persistent) ||
         !failover::failure_moves_group(host_.database(), group, facts))
       continue;
-    failover_asked_[group.name] =
-        fmt::format("resource '{}' failed {} times: {}", facts.name, local.failures.size(), local.message);
+    failover_asked_[group.name] = fmt::format("resource '{}' failed {} times: {}", facts.name,
+                                              local.machine.failures(), local.machine.message());
     return;
   }
-}
-
-void Executor::watch_deadlines(const std::string& name, Local& local, Instant now) {
-  if (!pending(local) && local.phase != Phase::stuck) return;
-  if (now < local.deadline) {
-    wake(local.deadline);
-    return;
-  }
-  if (!ready(local)) return;
-  switch (local.phase) {
-    case Phase::online_pending:
-      local.count_failure = true;
-      local.message = "the resource did not come online within PendingTimeout";
-      break;
-    case Phase::terminating: {
-      monitor::Report late;
-      late.set_message("the resource monitor did not answer the order to force-stop");
-      on_failed(name, local, late, now);
-      wake(local.deadline);
-      return;
-    }
-    default:
-      break;
-  }
-  send(name, local, monitor::Order::TERMINATE, now);
 }
 
 bool Executor::is_permitted(const GroupRun& run, const std::string& resource, Local& local) const {
@@ -279,33 +245,28 @@ bool Executor::is_permitted(const GroupRun& run, const std::string& resource, Lo
   const Tree& tree = host_.database();
   const Fitness own = failover::permission_to_start(tree, resource, host_.self(), host_.wall_time_ms());
   if (!own.ok())
-    local.message = fmt::format("Cannot start: node '{}' {}", node_name(tree, host_.self()), own.text());
+    local.machine.explain(
+        fmt::format("Cannot start: node '{}' {}", node_name(tree, host_.self()), own.text()));
   return own.ok() && run.permission.ok();
 }
 
 bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Local& local, Instant now) {
   const GroupFacts& group = run.group;
-  if (local.exhausted) {
-    // A failure that moves the group does not get here, because the group may not run.
-    if (resource.restart_action == 0 || resource.retry_period_ms == infinite || local.failures.empty())
-      return false;
-    const Instant retry_at =
-        local.failures.back() + Duration::milliseconds(static_cast<int64_t>(resource.retry_period_ms));
-    if (now < retry_at) {
-      wake(retry_at);
-      return false;
-    }
-  }
+  // The scheduler decides what follows a failure that moves the group.
+  if (local.machine.is<Machine::Exhausted>() &&
+      (failover_asked_.contains(group.name) || group.failover_wanted()))
+    return false;
   if (!is_permitted(run, resource.name, local)) return false;
   if (!announced_) return false;  // R4
   if (!host_.has_reset_promise(group.name)) return false;
   if (is_disk_unclear(host_.database(), resource.name) || !claim_is_free(resource, local)) return false;
-  const bool restarts_in_place = local.started_here && local.generation == group.generation;
-  if (!restarts_in_place && (run.awaits_required || has_rival(group.name))) return false;  // R8
-  if (!restarts_in_place && !run.may_repair && !its_turn(group, now)) return false;
-  if (local.inherits_object) local.not_before = std::max(local.not_before, guard_until(resource.name));
-  if (now < local.not_before) {
-    wake(local.not_before);
+  const bool restarts_in_place = local.started_here && local.start.generation == group.generation;
+  if (!restarts_in_place && (run.awaits_required || has_rival(group))) return false;  // R8
+  if (!restarts_in_place && group.repair.empty() && !its_turn(group, now)) return false;
+  const Instant not_before = std::max(local.machine.may_start_at(resource),
+                                      local.inherits_object ? guard_until(resource.name) : Instant());
+  if (now < not_before) {
+    wake(not_before);
     return false;
   }
   if (!failover::guarded(host_.database(), resource)) {
@@ -318,20 +279,21 @@ bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Loc
       return false;
     }
     if (const NodeId other = failover::left_elsewhere(host_, resource.name); !other.is_none()) {  // R7
-      local.message = fmt::format("the resource failed to stop on node '{}' and may still run there",
-                                  node_name(host_.database(), other));
+      local.machine.explain(fmt::format("the resource failed to stop on node '{}' and may still run there",
+                                        node_name(host_.database(), other)));
       wake(now + terminate_again_after);  // The node's heartbeats may have changed by then.
       return false;
     }
   }
   if (host_.take_files_failure(resource.name)) {
-    fail_resource(resource.name, local, host_.files_start_problem(resource.name), now);
+    local.machine.fail(host_.files_start_problem(resource.name));
+    settle(resource.name, local, now);
     wake(now + resource.restart_delay);
     return false;
   }
   if (host_.files_ready(resource.name)) return true;
   if (auto readiness_problem = host_.files_start_problem(resource.name); !readiness_problem.empty())
-    local.message = std::move(readiness_problem);
+    local.machine.explain(std::move(readiness_problem));
   return false;
 }
 
@@ -343,8 +305,8 @@ bool Executor::claim_is_free(const ResourceFacts& resource, Local& local) const 
     const bool runs_here = here != locals_.end() && active(here->second);
     if (other->second == resource.name || (claim.uniqueness != Uniqueness::cluster && !runs_here)) continue;
     local.inherits_object = true;
-    local.message =
-        fmt::format("Waiting for resource '{}', which still uses {}", other->second, claim.description);
+    local.machine.explain(
+        fmt::format("Waiting for resource '{}', which still uses {}", other->second, claim.description));
     return false;
   }
   return true;
@@ -353,9 +315,7 @@ bool Executor::claim_is_free(const ResourceFacts& resource, Local& local) const 
 void Executor::evaluate_resource(const GroupRun& run, size_t i, Instant now) {
   const ResourceFacts& resource = run.resources[i];
   Local& local = *run.locals[i];
-  if (local.phase == Phase::failed && local.count_failure)
-    fail_resource(resource.name, local, local.message, now);
-  watch_deadlines(resource.name, local, now);
+  settle(resource.name, local, now);
   retire_if_replaced(resource.name, local, now);
   clear(run.group, resource.name, local, now);
   if ((run.group.maintenance || resource.maintenance) && !run.overrides_maintenance) return;
@@ -364,64 +324,51 @@ void Executor::evaluate_resource(const GroupRun& run, size_t i, Instant now) {
 }
 
 void Executor::drive(const GroupRun& run, size_t i, Instant now) {
-  const GroupFacts& group = run.group;
   const ResourceFacts& resource = run.resources[i];
   Local& local = *run.locals[i];
-  const bool goal = is_wanted(run, i);
-  const bool providers_online = provided(run, i);
+  Machine& machine = local.machine;
+  const bool goal = run.goals[i];
   const bool keep =
-      goal && providers_online && local.generation == group.generation && !restart_is_due(run, i);
-  local.wanted = goal && !local.exhausted;
-  if (!active(local) && local.wanted)
-    choose_monitor(resource, local);  // The monitor starts while the providers come online.
-
-  switch (local.phase) {
-    case Phase::closed:
-    case Phase::offline:
-    case Phase::failed:
-      if (!goal) {
-        // A resource that should not run is Offline, even after a failure.
-        if (!resource.persistent.value_or(group.persistent) || !local.exhausted) start_over(local);
-        local.restarting = local.started_here = false;
-        return;
-      }
-      // A running dependent still belongs to the previous start of this resource.
-      if (!providers_online || alternative_comes(resource) || needed(run, i) ||
-          !may_start(run, resource, local, now))
-        return;
-      if (!local.wanted) choose_monitor(resource, local);
-      local.wanted = true;
-      if (!ready(local)) return;
-      local.exhausted = false;
-      local.started_here = true;
-      local.inherits_object = false;
-      local.restart = resource.restart_request;
-      local.generation = group.generation;
-      send(resource.name, local, monitor::Order::ONLINE, now);
-      return;
-    case Phase::online_pending:
-      if (!keep) send(resource.name, local, monitor::Order::TERMINATE, now);
-      return;
-    case Phase::online:
-      if (needed(run, i)) return;  // R2
-      if (local.play_failure) {
-        local.play_failure = false;
-        local.count_failure = true;
-        local.message = "an administrator simulated a failure";
-        send(resource.name, local, monitor::Order::TERMINATE, now);
-      } else if (!keep && !run.awaits_dependents) {
-        send(resource.name, local, monitor::Order::OFFLINE, now);
-      }
-      return;
-    case Phase::offline_pending:
-      // Without its storage, an orderly stop saves nothing and can hang until its timeout.
-      if (failing(local) && storage_has_failed(run, i))
-        send(resource.name, local, monitor::Order::TERMINATE, now);
-      return;
-    case Phase::terminating:
-    case Phase::stuck:
-      return;
+      goal && provided(run, i) && local.start.generation == run.group.generation && !restart_is_due(run, i);
+  local.wanted = goal && !machine.is<Machine::Exhausted>();
+  if (machine.is<Machine::Starting>() && !keep) return terminate(resource.name, local, now);
+  // Without its storage, an orderly stop saves nothing and can hang until its timeout.
+  if (machine.is<Machine::Stopping>() && machine.has_failed() && storage_has_failed(run, i))
+    return terminate(resource.name, local, now);
+  if (online(local) && !needed(run, i)) {  // R2
+    if (machine.must_fail()) return terminate(resource.name, local, now);
+    if (!keep && !run.awaits_dependents) send(resource.name, local, monitor::Order::OFFLINE, now);
   }
+  if (active(local)) return;
+
+  if (!goal) {
+    // A resource that should not run is Offline, even after a failure.
+    if (!resource.persistent.value_or(run.group.persistent) || !machine.is<Machine::Exhausted>())
+      machine.forget_failures();
+    local.started_here = false;
+    return;
+  }
+  if (local.wanted) choose_monitor(resource, local);  // The monitor starts while the providers come online.
+  // A running dependent still belongs to the previous start of this resource.
+  if (!provided(run, i) || alternative_comes(resource) || needed(run, i) ||
+      !may_start(run, resource, local, now))
+    return;
+  if (!std::exchange(local.wanted, true)) choose_monitor(resource, local);
+  if (!ready(local)) return;
+  HOLDFAST_ASSERT(run.group.owner == host_.self() && !run.group.released());  // R1
+  HOLDFAST_ASSERT(announced_);                                                // R4
+  HOLDFAST_ASSERT(local.clear_in == run.group.generation ||
+                  failover::guarded(host_.database(), resource));  // R3
+  local.started_here = true;
+  local.inherits_object = false;
+  local.start = {run.group.generation,
+                 now,
+                 false,
+                 false,
+                 resource.restart_request,
+                 failover::claim_of(host_.database(), resource.name).object,
+                 failover::start_settings(host_.database(), resource.name)};
+  send(resource.name, local, monitor::Order::ONLINE, now);
 }
 
 void Executor::send(const std::string& name, Local& local, monitor::Order::Action action, Instant now) {
@@ -440,40 +387,23 @@ void Executor::send(const std::string& name, Local& local, monitor::Order::Actio
   order.set_resource(name);
   fill_online(order, name);
   order.set_monitor(local.monitor);
-  order.set_generation(local.generation);
+  order.set_generation(local.start.generation);
   local.order = order.order();
-  local.hangs = false;
-  const Duration limit = failover::read_resource(host_.database(), name).pending_timeout + report_slack;
-  switch (action) {
-    case monitor::Order::ONLINE:
-      order.set_expires_boottime_ns(static_cast<uint64_t>((now + order_valid).ns));
-      local.phase = Phase::online_pending;
-      local.deadline = now + limit;
-      local.published.clear();
-      local.handed_over = order.handed_over();
-      local.ordered_at = now;
-      local.context = context_hash(order);
-      add_first_start(host_.database(), name, &order);  // after the hash, because it must cause no refresh
-      local.settings = failover::start_settings(host_.database(), name);
-      local.claim = failover::claim_of(host_.database(), name).object;
-      break;
-    case monitor::Order::OFFLINE:
-      local.phase = Phase::offline_pending;
-      local.deadline = now + limit;
-      break;
-    default:
-      local.phase = Phase::terminating;
-      local.deadline = now + terminate_report_max;
-      break;
+  local.machine.on_order(action, failover::read_resource(host_.database(), name), now);
+  if (action == monitor::Order::ONLINE) {
+    order.set_expires_boottime_ns(static_cast<uint64_t>((now + order_valid).ns));
+    local.start.is_handover = order.handed_over();
+    local.context = context_hash(order);
+    add_first_start(host_.database(), name, &order);  // after the hash, because it must cause no refresh
   }
-  wake(local.deadline);
+  wake(local.machine.deadline());
   host_.order(std::move(order));
 }
 
 void Executor::terminate_all(Instant now) {
   lost_ = true;
   for (auto& [name, local] : locals_)
-    if (active(local) && local.phase != Phase::terminating && !local.left)
+    if (local.machine.can_terminate() || local.machine.is<Machine::StopFailed>())
       send(name, local, monitor::Order::TERMINATE, now);
 }
 
@@ -504,14 +434,12 @@ bool Executor::owns_nothing() const {
 }
 
 void Executor::check_invariants() const {
-  for (const auto& [name, local] : locals_)
-    if (local.phase == Phase::online || local.phase == Phase::online_pending) {
-      HOLDFAST_ASSERT(local.generation != 0 && local.order != 0);  // R1
-      HOLDFAST_ASSERT(announced_ || adopted_);                     // R4
-    }
   for (const auto& [name, local] : locals_) {
-    HOLDFAST_ASSERT(!active(local) || ready(local) || local.left);
-    HOLDFAST_ASSERT(!local.left || local.phase == Phase::stuck);  // R7
+    if (local.machine.is<Machine::Starting, Machine::Online>()) {
+      HOLDFAST_ASSERT(local.start.generation != 0 && local.order != 0);  // R1
+      HOLDFAST_ASSERT(announced_ || adopted_);                           // R4
+    }
+    HOLDFAST_ASSERT(!active(local) || ready(local) || local.machine.is<Machine::Orphaned>());  // R6
   }
 }
 

@@ -1,24 +1,30 @@
-// The executor runs on every node. It starts and stops resources to match the committed ownership, restarts
-// failed resources, and publishes their states. Invariants: R1  A resource starts only on the committed owner
-// of its group, in the current generation. R2  Providers start before their dependents, and stop after them.
-// Among alternatives, this concerns the last provider that a dependent uses. R3  A resource that is not
-// disk-fenced does not start before guard_until(), because a removed node may still run it. The exception is
-// a release by an owner whose own wait was over. R4  Nothing starts before the `Joins` of this incarnation is
-// committed. A takeover that was decided during this node's absence is then either committed or impossible.
+// The executor runs on every node. It orders one ResourceMachine for each resource, so that they match the
+// committed ownership, and publishes their states. Invariants:
+//
+// R1  A resource starts only on the committed owner of its group, in the current generation.
+//
+// R2  Providers start before their dependents, and stop after them.
+//
+// R3  A resource that is not disk-fenced starts only when no removed node can still run it.
+//
+// R4  Nothing starts before the `Joins` of this incarnation is committed.
+//
 // R5  A release is valid only while the group's key is unchanged since all resources stopped.
-// R6  A running resource stays in its monitor. It changes monitors only at its next start.
+//
+// R6  A running resource stays in its monitor.
+//
 // R7  If a resource fails to stop, its group is not released, and no other node starts it.
-// R8  A group starts after the groups that it requires, and after its rivals (ApartFrom) have stopped here. A
-// planned stop waits for the groups that require the group.
+//
+// R8  A group starts after the groups that it requires, and after its rivals have stopped here.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
 
 #include "core/failover/executor/local_monitors.h"
+#include "core/failover/executor/resource_machine.h"
 #include "core/failover/placement/dirty_groups.h"
 #include "core/failover/placement/failover_host.h"
 #include "core/failover/placement/policy.h"
@@ -40,7 +46,7 @@ class Executor {
   // Evaluates only the groups with new monitor reports. Nothing else may have changed.
   void evaluate_reported(Instant now);
   bool has_reports() const { return !reported_.empty(); }
-  void on_report(monitor::Report report, Instant now);
+  void on_report(monitor::Report report, Instant now, bool is_adoption = false);
   void on_committed(const std::vector<ChangeNotice>& notices);
   void monitor_started(const MonitorStarted& started) { monitors_.started(started); }
   // Adopts a monitor and its resources from the previous incarnation.
@@ -48,7 +54,7 @@ class Executor {
   // True while adopted resources wait for the cluster to confirm their ownership (R4).
   bool on_probation() const { return adopted_ && !announced_; }
   void monitor_died(const MonitorDied& death, Instant now);
-  void left_swept(const LeftSwept& swept);
+  void left_swept(const LeftSwept& swept, Instant now);
   // The monitors that should run in addition to the shared monitor.
   const std::set<std::string>& monitors() const { return monitors_.wanted(); }
   // Call after a view change, which can lose proposals.
@@ -74,61 +80,42 @@ class Executor {
   void check_invariants() const;
 
  private:
-  enum class Phase : uint8_t {
-    closed,  // Unknown to the monitor.
-    offline,
-    online_pending,
-    online,
-    offline_pending,
-    terminating,
-    stuck,  // The resource may still run.
-    failed  // Stopped, and not restarted automatically.
+  using Machine = ResourceMachine;
+  struct Start {  // The last start of a resource.
+    uint64_t generation = 0;
+    Instant ordered_at;        // Never, if the resource was adopted.
+    bool is_handover = false;  // The last owner has stopped the resource in order.
+    bool has_succeeded = false;
+    uint64_t restart = 0;  // The restart request that it fulfils.
+    std::string claim;     // The object that it uses. Empty if there is none, or after an adoption.
+    std::optional<failover::StartSettings> settings;  // Unknown after an adoption.
+  };
+  struct Outage {                  // of a disk, or of the disks below a resource
+    Instant since;                 // Never, unless the resource is a disk that does not answer.
+    Instant excused_until;         // Failures do not count until then.
+    Instant checks_excused_until;  // Failed checks are no failures until then.
+    bool is_open(Instant now) const { return !since.is_never() || now < excused_until; }
   };
   struct Local {
+    Machine machine;
     std::string group;
     std::string monitor;  // Its current or future monitor (local_monitors.h).
-    bool wanted = false;  // The resource should start as soon as possible.
-    bool alone = false;   // Its plug-in has crashed a shared monitor.
-    Phase phase = Phase::closed;
-    uint64_t order = 0;       // The newest order, or 0 if closed. Older reports are dropped.
-    uint64_t generation = 0;  // The generation of its start.
-    uint64_t online_in = 0;   // The last generation in which it came online.
-    Instant online_since;
-    Instant ordered_at;            // The time of the start order. Never, if adopted.
-    bool handed_over = false;      // The start order was a planned handover.
-    Instant deadline;              // Backs up the monitor's timeout, or schedules the next stop attempt.
-    std::deque<Instant> failures;  // within RestartPeriod
-    Instant not_before;            // RestartDelay
-    bool started_here = false;     // and wanted ever since, so it restarts in place
-    bool exhausted = false;        // No restarts are left on this node.
-    bool restarting = false;       // Failed, and waiting for its restart.
-    bool play_failure = false;     // An administrator requested a failure.
-    bool count_failure = false;    // Count a failure once it has stopped and the database is known.
-    bool hangs = false;            // The terminate call of its plug-in hangs.
-    bool left = false;             // Its monitor is gone, so only a cleanup can stop it.
-    bool unswept = false;          // No cleanup has examined it yet.
-    std::string told;              // Its `Left` note in the database, if any.
+    uint64_t order = 0;   // The newest order, or 0 if the monitor does not know the resource.
+    size_t context = 0;   // context_hash() of the last ONLINE or REFRESH
+    Start start;
+    Outage outage;
     uint64_t clear_in = 0;         // The generation in which no removed node can still run it (R3).
-    bool replaced = false;         // the resource was created again or changed its group: close the instance
-    std::string claim;  // the object with which it was started; empty: none, or unknown after an adoption
-    bool inherits_object = false;  // another resource may have used its object on a node that was removed
-    bool held = false;
-    bool uses_files = false;                          // As last reported to the host.
-    uint64_t restart = 0;                             // the restart request that its last start fulfilled
-    size_t context = 0;                               // context_hash() of the last ONLINE or REFRESH
-    std::optional<failover::StartSettings> settings;  // of its last start; unknown after an adoption
-    std::string message;
-    std::vector<std::string> published;
+    std::string told;              // Its `Left` note in the database, if any.
+    bool wanted = false;           // The resource should start as soon as possible.
+    bool started_here = false;     // and wanted ever since, so it restarts in place
+    bool alone = false;            // Its plug-in has crashed a shared monitor.
+    bool replaced = false;         // The resource was created again or changed its group.
+    bool inherits_object = false;  // Another resource may have used its object on a node that was removed.
+    bool uses_files = false;       // As last reported to the host.
+    bool awaits_storage = false;   // As last sent to the monitor.
   };
-  static bool active(const Local& l) {
-    return l.phase != Phase::closed && l.phase != Phase::offline && l.phase != Phase::failed;
-  }
-  static bool pending(const Local& l) {
-    return l.phase == Phase::online_pending || l.phase == Phase::offline_pending ||
-           l.phase == Phase::terminating;
-  }
-  // True while the monitor stops the resource after a failure.
-  static bool failing(const Local& l) { return l.phase == Phase::offline_pending && l.count_failure; }
+  static bool active(const Local& local) { return local.machine.is_active(); }
+  static bool online(const Local& local) { return local.machine.is<Machine::Online>(); }
 
   using Resources = std::vector<failover::ResourceFacts>;  // The resources of one group.
 
@@ -140,8 +127,8 @@ class Executor {
     std::vector<Local*> locals;
     failover::DependencyGraph graph;
     std::vector<bool> sound;  // online and staying online, like everything that it needs
+    std::vector<bool> goals;  // should run now
     bool may_run = false;
-    bool may_repair = false;
     bool overrides_maintenance = false;
     bool awaits_required = false;    // Stopped resources must not start yet (R8).
     bool awaits_dependents = false;  // Online resources must not stop yet (R8).
@@ -151,10 +138,11 @@ class Executor {
 
   void evaluate_group(const failover::GroupFacts& group, const std::vector<std::string>& names, Instant now);
   bool group_may_run(const failover::GroupFacts& group) const;
-  bool at_rest(const failover::GroupFacts& group, const std::vector<std::string>& resources) const;
+  bool at_rest(const GroupRun& run, Instant now) const;
   bool announced();
   void ask_for_failover(const failover::GroupFacts& group, const Resources& resources);
-  void watch_deadlines(const std::string& name, Local& local, Instant now);
+  void settle(const std::string& name, Local& local, Instant now);
+  void terminate(const std::string& name, Local& local, Instant now);
   bool may_start(const GroupRun& run, const failover::ResourceFacts& resource, Local& local, Instant now);
   bool is_permitted(const GroupRun& run, const std::string& resource, Local& local) const;
   void reset_states(Edit& edit) const;
@@ -164,7 +152,7 @@ class Executor {
   void release_claims(Edit& edit, const failover::GroupFacts& group, const std::string& resource,
                       Instant now);
   bool any_stuck(const std::vector<std::string>& resources) const;
-  void keep_left(const std::vector<Left>& left);
+  void keep_left(const std::vector<Left>& left, Instant now);
   void renew_left(Edit& edit, uint64_t joins);
   void excuse(Edit& edit, const std::string& node) const;
   void publish_failed_stops();
@@ -173,12 +161,6 @@ class Executor {
   void publish(const GroupRun& run, const std::vector<std::string>& resources, Instant now);
   void add_states(Edit& edit, std::string& what, const failover::GroupFacts& group,
                   const std::vector<std::string>& resources) const;
-  void fail_resource(const std::string& name, Local& local, const std::string& why, Instant now);
-  void on_failing(Local& local, const monitor::Report& report, Instant deadline);
-  void on_offline(const std::string& name, Local& local, const monitor::Report& report, Instant now);
-  void on_failed(const std::string& name, Local& local, const monitor::Report& report, Instant now);
-  bool still_hangs(const std::string& name, Local& local, const monitor::Report& report, Instant now);
-  void start_over(Local& local);
   bool ready(const Local& local) const { return monitors_.ready(local.monitor); }
   void choose_monitor(const failover::ResourceFacts& resource, Local& local);
   void close_instance(const std::string& name, Local& local);
@@ -188,33 +170,36 @@ class Executor {
   static size_t context_hash(const monitor::Order& order);
   void refresh(const std::string& name, Local& local);
   void drop_deleted(Instant now);
-  static uint64_t published_state(const Local& local);
   // executor_dependencies.cc
   GroupRun read_run(const failover::GroupFacts& group, const std::vector<std::string>& names, Instant now);
   bool advance(GroupRun& run, const std::set<std::string>& reported, Instant now);
   static bool is_sound(const GroupRun& run, size_t i);
   static bool provided(const GroupRun& run, size_t i);
   static bool needed(const GroupRun& run, size_t i);
-  static bool is_storage(const failover::ResourceFacts& resource);
   static bool storage_has_failed(const GroupRun& run, size_t i);
   bool alternative_comes(const failover::ResourceFacts& resource) const;
-  static bool is_wanted(const GroupRun& run, size_t i);
   static bool restart_is_due(const GroupRun& run, size_t i);
 
   // executor_relations.cc
   failover::RelationState& relation_state();
   void apply_relations(GroupRun& run, Instant now);
   bool runs_here(const std::string& group) const;
-  bool has_rival(const std::string& group) const;
+  bool has_rival(const failover::GroupFacts& group) const;
   bool awaits_dependents(const failover::GroupFacts& group, Instant now);
   Duration dependents_timeout() const;
   bool add_activity(Edit& edit, const GroupRun& run) const;
 
   // executor_supervision.cc
+  bool has_lasted(const Local& local, Duration time, Instant now);
   void end_supervision(Edit& edit, const failover::GroupFacts& group,
                        const std::vector<std::string>& resources, Instant now);
   void add_pending_changes(Edit& edit, const std::string& resource);
   void check_supervised_groups(Instant now);
+
+  // executor_outage.cc
+  void follow_outages(const GroupRun& run, Instant now);
+  void follow_disk_outage(const std::string& disk, Local& local, Instant now);
+  bool is_outage_shared(const std::string& disk) const;
 
   // executor_guard.cc
   Instant guard_until(const std::string& resource) const;

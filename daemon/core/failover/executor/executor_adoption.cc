@@ -19,26 +19,8 @@ void Executor::adopt(const monitor::Handover& handover, Instant now) {
     local.monitor = handover.hello().name();
     local.order = report.order();
     local.started_here = report.state() != monitor::OFFLINE;
-    local.generation = report.generation();
-    local.deadline = Instant::infinite();  // The monitor enforces the timeouts.
-    local.count_failure = report.state() == monitor::OFFLINE_PENDING && report.error() != 0;
-    if (local.count_failure) local.message = report.message();
-    if (report.dirty()) {
-      if (!local.count_failure) local.message = "the resource was stopping when holdfastd restarted";
-      send(name, local, monitor::Order::TERMINATE, now);
-      continue;
-    }
-    switch (report.state()) {
-      case monitor::OFFLINE:
-        local.phase = Phase::offline;
-        break;
-      case monitor::OFFLINE_PENDING:
-        local.phase = Phase::offline_pending;
-        break;
-      default:
-        local.phase = Phase::online_pending;
-        on_report(report, now);
-    }
+    local.start.generation = report.generation();
+    on_report(report, now, true);
   }
 }
 

@@ -3,6 +3,7 @@
 
 #include "core/failover/executor/executor.h"
 #include "model/properties/bounds.h"
+#include "model/state/retries.h"
 #include "model/state/storage_stack.h"
 
 namespace holdfast::core {
@@ -19,8 +20,8 @@ Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector
     run.locals.push_back(&locals_[name]);
     run.locals.back()->group = group.name;
     run.resources.push_back(failover::read_resource(host_.database(), name));
-    if (Local& local = *run.locals.back(); active(local) && !local.settings)  // adopted
-      local.restart = host_.database().get(resource_path(name), resource::RestartDone);
+    if (Local& local = *run.locals.back(); active(local) && !local.start.settings)  // adopted
+      local.start.restart = host_.database().get(resource_path(name), resource::RestartDone);
   }
   failover::order_nested_mounts(host_.database(), run.resources, [&](const ResourceFacts& outer) {
     return outer.persistent.value_or(group.persistent) || active(locals_[outer.name]);
@@ -34,7 +35,19 @@ Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector
   });
   ask_for_failover(group, run.resources);
   run.may_run = group_may_run(group) && !any_stuck(names);
-  run.may_repair = !group.repair.empty() && !group.moving() && !group.released() && !is_stopping();
+  // A group that loses its storage stops. After any other failure, the rest runs until a move is admitted.
+  const bool gives_up = failover_asked_.contains(group.name) || group.failover_wanted() ||
+                        (group.failed && group.repair.empty());
+  for (size_t i = 0; gives_up && i < names.size(); ++i)
+    if (const ResourceFacts& resource = run.resources[i];
+        run.locals[i]->machine.is<Machine::Exhausted>() && failover::is_storage(resource.type) &&
+        resource.other_half.empty() && !failover::is_unproven(host_.database(), resource.name))
+      run.may_run = false;
+  if (dirty_groups_.relations().contains(group.name) && !relation_state().stop_cause(group.name).empty())
+    run.may_run = false;
+  for (const ResourceFacts& resource : run.resources)
+    run.goals.push_back(run.may_run && resource.persistent.value_or(group.persistent) &&
+                        !failover::is_kept_down(host_.database(), group, resource.name));
   apply_relations(run, now);
   // No resource outlives holdfastd, and a move that has begun must finish.
   run.overrides_maintenance = is_stopping() || (group.moving() && !group.maintenance);
@@ -54,7 +67,7 @@ bool Executor::advance(GroupRun& run, const std::set<std::string>& reported, Ins
     const auto found = run.graph.index.find(name);
     if (found == run.graph.index.end()) return false;
     const size_t i = found->second;
-    if (pending(*run.locals[i])) continue;
+    if (run.locals[i]->machine.is_pending()) continue;
     run.sound[i] = is_sound(run, i);
     affected.insert(i);
     affected.insert(run.graph.providers[i].begin(), run.graph.providers[i].end());
@@ -64,30 +77,25 @@ bool Executor::advance(GroupRun& run, const std::set<std::string>& reported, Ins
                   [&](size_t i) { return run.sound[i] != is_sound(run, i); }))
     return false;
   for (const size_t i : affected) evaluate_resource(run, i, now);
-  if (std::none_of(run.locals.begin(), run.locals.end(), [](const Local* local) { return pending(*local); }))
+  if (std::none_of(run.locals.begin(), run.locals.end(),
+                   [](const Local* local) { return local->machine.is_pending(); }))
     return false;
   wake(now + publish_after);
   return true;
 }
 
-bool Executor::is_wanted(const GroupRun& run, size_t i) {
-  const ResourceFacts& resource = run.resources[i];
-  return resource.persistent.value_or(run.group.persistent) &&
-         (run.may_run || (run.may_repair && is_in(resource.name, run.group.repair)));
-}
-
 bool Executor::restart_is_due(const GroupRun& run, size_t i) {
   const uint64_t request = run.resources[i].restart_request;
-  return request != 0 && request != run.locals[i]->restart;
+  return request != 0 && request != run.locals[i]->start.restart;
 }
 
 bool Executor::is_sound(const GroupRun& run, size_t i) {
   const Local& local = *run.locals[i];
   const ResourceFacts& resource = run.resources[i];
-  if (local.phase != Phase::online || local.generation != run.group.generation || local.play_failure)
+  if (!online(local) || local.start.generation != run.group.generation || local.machine.must_fail())
     return false;
   const bool stays =
-      (resource.maintenance && !run.overrides_maintenance) || (is_wanted(run, i) && !restart_is_due(run, i));
+      (resource.maintenance && !run.overrides_maintenance) || (run.goals[i] && !restart_is_due(run, i));
   return stays && !local.replaced && provided(run, i);
 }
 
@@ -116,11 +124,6 @@ bool Executor::needed(const GroupRun& run, size_t i) {
   return false;
 }
 
-bool Executor::is_storage(const ResourceFacts& resource) {
-  const TypeTraits traits = traits_of(resource.type);
-  return traits.disk_fenced || traits.fenced_by_provider;
-}
-
 // True if a disk, volume group or file system has failed on which resource `i` depends, also indirectly.
 bool Executor::storage_has_failed(const GroupRun& run, size_t i) {
   std::set<size_t> seen;
@@ -129,9 +132,8 @@ bool Executor::storage_has_failed(const GroupRun& run, size_t i) {
     open.pop_back();
     for (const size_t provider : run.graph.providers[dependent]) {
       if (!seen.insert(provider).second) continue;
-      const Local& local = *run.locals[provider];
-      const bool failed = local.count_failure || local.restarting || local.phase == Phase::failed;
-      if (failed && is_storage(run.resources[provider]) && run.resources[provider].other_half.empty())
+      if (run.locals[provider]->machine.has_failed() && failover::is_storage(run.resources[provider].type) &&
+          run.resources[provider].other_half.empty())
         return true;
       open.push_back(provider);
     }
@@ -144,8 +146,8 @@ bool Executor::alternative_comes(const ResourceFacts& resource) const {
   return std::any_of(resource.needs.begin(), resource.needs.end(), [&](const auto& either) {
     return either.size() > 1 && std::any_of(either.begin(), either.end(), [&](const auto& provider) {
              auto it = locals_.find(provider);
-             return it != locals_.end() && it->second.phase == Phase::online_pending &&
-                    it->second.failures.empty();
+             return it != locals_.end() && it->second.machine.template is<Machine::Starting>() &&
+                    it->second.machine.failures() == 0;
            });
   });
 }

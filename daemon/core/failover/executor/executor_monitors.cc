@@ -1,6 +1,7 @@
 // Assigns resources to monitors, and handles the death of a monitor.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "core/failover/executor/executor.h"
 #include "model/properties/fields.h"
 #include "model/state/left.h"
@@ -17,6 +18,7 @@ constexpr const char* unsure = "?";  // Forces an update of the stored note.
 
 // R6.
 void Executor::choose_monitor(const ResourceFacts& resource, Local& local) {
+  HOLDFAST_ASSERT(!active(local));
   if (resource.separate_monitor) local.alone = false;
   std::string monitor = failover::monitor_of(host_.database(), resource, local.alone);
   if (monitor == local.monitor) return;
@@ -36,13 +38,13 @@ void Executor::close_instance(const std::string& name, Local& local) {
     host_.order(std::move(order));
   }
   local.order = 0;
-  if (local.phase == Phase::offline) local.phase = Phase::closed;
 }
 
 void Executor::end_idle_monitors() {
   std::set<std::string> needed;
   for (const auto& [name, local] : locals_)
-    if (!local.monitor.empty() && ((active(local) && !local.left) || local.wanted || local.unswept))
+    if (!local.monitor.empty() && ((active(local) && !local.machine.is<Machine::Orphaned>()) ||
+                                   local.wanted || local.machine.awaits_cleanup()))
       needed.insert(local.monitor);
   for (const auto& gone : monitors_.need(needed))
     for (auto& [name, local] : locals_)
@@ -53,81 +55,54 @@ void Executor::end_idle_monitors() {
 void Executor::monitor_died(const MonitorDied& death, Instant now) {
   const bool ran = monitors_.ready(death.monitor);
   monitors_.ended(death.monitor);
-  std::vector<Left> left = death.left;
   for (auto& [name, local] : locals_) {
-    if (local.monitor != death.monitor || local.left) continue;
-    if (death.unswept && active(local)) {
-      left.push_back({name, fmt::format("the resource monitor died, and the cleanup failed: {}", death.why)});
-      local.unswept = true;
-      continue;
-    }
-    const bool cannot_start = !ran && !death.asked && local.wanted && !death.monitor.empty();
-    const bool counts = local.phase == Phase::online || local.phase == Phase::online_pending ||
-                        failing(local) || cannot_start;
-    // The next monitor opens a failed resource at its next start.
+    Machine& machine = local.machine;
+    if (local.monitor != death.monitor || machine.is<Machine::Orphaned>()) continue;
     local.order = 0;
-    if (local.phase != Phase::failed) local.phase = Phase::closed;
-    local.play_failure = local.count_failure = false;
-    local.published.clear();
-    if (!counts) continue;
-    const bool own = death.monitor == "resource/" + name;
-    if (name == death.faulting_plugin || own) {
-      local.alone = local.alone || !own;
-      fail_resource(name, local, fmt::format("the resource monitor died: {}", death.why), now);
-      continue;
+    const bool is_own = death.monitor == "resource/" + name;
+    const bool cannot_start = !ran && !death.asked && local.wanted && !death.monitor.empty();
+    if (death.unswept && active(local)) {
+      machine.on_orphaned(fmt::format("the resource monitor died, and the cleanup failed: {}", death.why),
+                          true);
+    } else if (active(local) || cannot_start) {
+      const Duration delay = failover::read_resource(host_.database(), name).restart_delay;
+      machine.on_monitor_died(is_own || name == death.faulting_plugin, death.why, now + delay);
+      local.alone =
+          local.alone || (!is_own && machine.is<Machine::Crashed>() && name == death.faulting_plugin);
     }
-    const auto own_failures = local.failures;
-    fail_resource(name, local, "the resource monitor died", now);
-    // A monitor's death must not use up the restarts of a whole group, so this failure is not counted.
-    local.phase = Phase::closed;
-    local.exhausted = false;
-    local.failures = own_failures;
-    local.restarting = true;
-    local.not_before = now + failover::read_resource(host_.database(), name).restart_delay;
+    settle(name, local, now);
   }
-  keep_left(left);
+  keep_left(death.left, now);
 }
 
 // R7. Only another cleanup can stop these resources.
-void Executor::keep_left(const std::vector<Left>& left) {
+void Executor::keep_left(const std::vector<Left>& left, Instant now) {
   std::map<std::string, std::string> found;
-  for (const auto& one : left) {
-    std::string& text = found[one.resource];
-    append_item(text, "; ", one.what);
-  }
+  for (const auto& one : left) append_item(found[one.resource], "; ", one.what);
   for (const auto& [name, what] : found) {
     Local& local = locals_[name];
     if (local.group.empty()) local.group = host_.database().get(resource_path(name), resource::Group);
-    const std::string message = fmt::format("the resource failed to stop: {}", what);
-    if (!local.left) host_.event("RESOURCE_STATE", name, "", "Failed", message);
-    local.phase = Phase::stuck;
-    local.left = true;
     local.order = 0;
-    local.deadline = Instant::infinite();
-    local.restarting = local.hangs = local.held = false;
-    local.published.clear();
-    local.message = message;
+    local.machine.on_orphaned(what, false);
+    settle(name, local, now);
   }
 }
 
-void Executor::left_swept(const LeftSwept& swept) {
+void Executor::left_swept(const LeftSwept& swept, Instant now) {
   for (auto& [name, local] : locals_) {
-    if (swept.monitor == local.monitor) local.unswept = false;
-    if (!local.left || local.unswept ||
-        std::any_of(swept.left.begin(), swept.left.end(),
-                    [&name = name](const Left& left) { return left.resource == name; }))
+    if (swept.monitor == local.monitor) local.machine.on_examined();
+    if (!local.machine.is<Machine::Orphaned>() || local.machine.awaits_cleanup() ||
+        std::ranges::find(swept.left, name, &Left::resource) != swept.left.end())
       continue;
-    local.left = false;
-    local.phase = local.exhausted ? Phase::failed : Phase::closed;
-    local.message = "the resource has now stopped, after an earlier attempt failed";
-    host_.event("RESOURCE_STATE", name, "Failed", "Offline", local.message);
+    local.machine.on_cleaned_up();
+    settle(name, local, now);
   }
-  keep_left(swept.left);
+  keep_left(swept.left, now);
 }
 
 bool Executor::any_stuck(const std::vector<std::string>& resources) const {
   return std::any_of(resources.begin(), resources.end(), [&](const auto& name) {
-    return locals_.at(name).phase == Phase::stuck && !failover::is_unproven(host_.database(), name);
+    return locals_.at(name).machine.is_stuck() && !failover::is_unproven(host_.database(), name);
   });
 }
 
@@ -138,7 +113,7 @@ void Executor::renew_left(Edit& edit, uint64_t joins) {
     const std::string path = failover::left_path(name, host_.self());
     if (!tree.exists(path)) continue;
     auto it = locals_.find(name);
-    if (it == locals_.end() || !it->second.left) {
+    if (it == locals_.end() || !it->second.machine.is<Machine::Orphaned>()) {
       edit.remove(path);
       continue;
     }
@@ -155,8 +130,8 @@ void Executor::publish_failed_stops() {
   std::string names;
   std::map<std::string, std::string> told;
   for (auto& [name, local] : locals_) {
-    if (local.phase == Phase::terminating) continue;  // A note stays while the stop is retried.
-    const std::string now_left = local.phase == Phase::stuck ? local.message : "";
+    if (local.machine.is<Machine::Terminating>()) continue;  // A note stays while the stop is retried.
+    const std::string now_left = local.machine.is_stuck() ? local.machine.message() : "";
     if (!local.told.empty() && !tree.exists(resource_path(name)))
       local.told.clear();  // The note was deleted too.
     if (now_left == local.told || !tree.exists(resource_path(name))) continue;

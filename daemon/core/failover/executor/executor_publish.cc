@@ -25,7 +25,9 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
   order.set_starts_first(traits_of(facts.type).starts_first);
   order.set_needs_stop_command(traits_of(facts.type).needs_stop_command);
   order.set_maintenance(group.maintenance || facts.maintenance);
-  order.set_offline_after_failure(!is_storage(facts));
+  order.set_offline_after_failure(!failover::is_storage(facts.type));
+  if (const auto local = locals_.find(name); local != locals_.end())
+    order.set_awaits_storage(local->second.awaits_storage);
   order.set_tolerated_check_failures(static_cast<uint32_t>(facts.tolerated_check_failures));
   order.set_pending_timeout_ms(
       static_cast<uint32_t>(std::min<int64_t>(facts.pending_timeout.ms(), INT32_MAX)));
@@ -49,11 +51,11 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
     auto it = locals_.find(provider);
     if (it == locals_.end()) return;
     // A half that is stopping or has failed may have lost its reservation.
-    if (facts.type == md_mirror::type_name && it->second.phase != Phase::online) return;
+    if (facts.type == md_mirror::type_name && !online(it->second)) return;
     auto* p = order.add_providers();
     p->set_name(provider);
     p->set_value(tree.get(resource_path(provider), resource::Type));
-    for (const auto& item : it->second.published) p->add_list(prefix + item);
+    for (const auto& item : it->second.machine.published()) p->add_list(prefix + item);
   };
   for (const auto& provider : facts.dependencies) add_provider(provider, "");
   if (const std::string chosen = tree.get(resource_path(name), resource::Chosen); !chosen.empty()) {
@@ -71,6 +73,7 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
 // Covers the parts of an order that can change while the resource is online.
 size_t Executor::context_hash(const monitor::Order& order) {
   std::string context = order.maintenance() ? "maintenance" : "";
+  context += order.awaits_storage() ? "outage" : "";
   context += std::to_string(order.tolerated_check_failures());
   for (const auto& parameter : order.parameters()) parameter.AppendToString(&context);
   for (const auto& provider : order.providers()) provider.AppendToString(&context);
@@ -79,7 +82,7 @@ size_t Executor::context_hash(const monitor::Order& order) {
 
 // A monitor of an earlier release refuses this order, and on_report() ignores that answer.
 void Executor::refresh(const std::string& name, Local& local) {
-  if (local.phase != Phase::online || local.replaced || !ready(local)) return;
+  if (!online(local) || local.replaced || !ready(local)) return;
   monitor::Order order;
   fill_online(order, name);
   if (const size_t hash = context_hash(order); std::exchange(local.context, hash) == hash) return;
@@ -88,26 +91,6 @@ void Executor::refresh(const std::string& name, Local& local) {
   order.set_resource(name);
   order.set_monitor(local.monitor);
   host_.order(std::move(order));
-}
-
-uint64_t Executor::published_state(const Local& local) {
-  const auto number = [](ResourceState state) { return static_cast<uint64_t>(state); };
-  switch (local.phase) {
-    case Phase::online:
-      return number(ResourceState::online);
-    case Phase::failed:
-    case Phase::stuck:
-      return number(ResourceState::failed);
-    case Phase::online_pending:
-      return number(ResourceState::online_pending);
-    case Phase::offline_pending:
-    case Phase::terminating:
-      return number(ResourceState::offline_pending);
-    case Phase::closed:
-    case Phase::offline:
-      return number(local.restarting ? ResourceState::online_pending : ResourceState::offline);
-  }
-  return number(ResourceState::offline);
 }
 
 namespace {
@@ -130,16 +113,17 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
     const Local& local = locals_.at(name);
     const std::string path = resource_path(name);
     const Tree::Key& key = tree.key(path);
-    uint64_t state = published_state(local);
+    uint64_t state = static_cast<uint64_t>(local.machine.visible_state());
     // The final capture is still pending, and would replace a version that was restored now.
     if (state == static_cast<uint64_t>(ResourceState::offline) && !host_.files_kept(name))
       state = static_cast<uint64_t>(ResourceState::offline_pending);
     const bool current = key.get(resource::StateGeneration) == group.generation && key.find(resource::State);
     const uint64_t known = current ? key.get(resource::State) : static_cast<uint64_t>(ResourceState::offline);
-    const bool online = local.phase == Phase::online;
-    const bool same_message = local.message.empty() || key.get(resource::Message) == local.message;
-    const bool same_published = !online || key.get(resource::Published) == local.published;
-    const uint64_t restarts = local.failures.size();
+    const bool online = Executor::online(local);
+    const bool same_message =
+        local.machine.message().empty() || key.get(resource::Message) == local.machine.message();
+    const bool same_published = !online || key.get(resource::Published) == local.machine.published();
+    const uint64_t restarts = local.machine.failures();
     const bool same_restarts = (current ? key.get(resource::Restarts) : 0) == restarts;
     // This is stored so that the next owner knows it. An administrator's setting takes precedence.
     const bool alone = local.alone && !key.find(resource::SeparateMonitor);
@@ -148,18 +132,19 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
     edit.require_key(path)
         .set(path, resource::State, state)
         .set(path, resource::StateGeneration, group.generation)
-        .set(path, resource::Message, local.message);
+        .set(path, resource::Message, local.machine.message());
     if (restarts != 0)
       edit.set(path, resource::Restarts, restarts);
     else if (key.find(resource::Restarts))
       edit.unset(path, resource::Restarts);
-    if (online && !local.ordered_at.is_never())
-      edit.set(path, resource::OnlineMs, static_cast<uint64_t>((local.online_since - local.ordered_at).ms()));
-    if (const auto chosen = published_value(local.published, published_name::chosen);
+    if (online && !local.start.ordered_at.is_never())
+      edit.set(path, resource::OnlineMs,
+               static_cast<uint64_t>((local.machine.online_since() - local.start.ordered_at).ms()));
+    if (const auto chosen = published_value(local.machine.published(), published_name::chosen);
         online && chosen != key.get(resource::Chosen))
       edit.set(path, resource::Chosen, chosen);
-    if (online && !local.published.empty())
-      edit.set(path, resource::Published, local.published);
+    if (online && !local.machine.published().empty())
+      edit.set(path, resource::Published, local.machine.published());
     else if (key.find(resource::Published) && !outlives_it(key))
       edit.unset(path, resource::Published);
     append_item(what, ", ", name);
@@ -172,10 +157,11 @@ void Executor::release_claims(Edit& edit, const GroupFacts& group, const std::st
   if (key.find(resource::FormerClaims) == nullptr) return;
   const Local& local = locals_.at(resource);
   if (local.clear_in != group.generation) return wake(std::max(now, guard_until(resource)));
-  if ((active(local) && local.claim.empty()) || !failover::left_elsewhere(host_, resource).is_none()) return;
+  if ((active(local) && local.start.claim.empty()) || !failover::left_elsewhere(host_, resource).is_none())
+    return;
   std::vector<std::string> in_use;
-  if (active(local) && local.claim != failover::claim_of(host_.database(), resource).object)
-    in_use = {local.claim};
+  if (active(local) && local.start.claim != failover::claim_of(host_.database(), resource).object)
+    in_use = {local.start.claim};
   if (!in_use.empty() && key.get(resource::FormerClaims) == in_use) return;
   edit.require_unchanged(path, Sequence{key.newest_below});
   if (in_use.empty())
@@ -197,12 +183,12 @@ void Executor::publish(const GroupRun& run, const std::vector<std::string>& reso
   const auto count = [&](const std::string& name) {
     const Local& local = locals_.at(name);
     if (local.group != group.name) return;
-    settled = settled && !pending(local);
+    settled = settled && !local.machine.is_pending();
     // No other node starts the resource while the database has a `Left` note for it (R7).
     ended = ended && !active(local) && local.told.empty() && host_.files_kept(name);
-    const bool is_retried = local.phase == Phase::terminating && !local.told.empty();
-    if ((local.phase == Phase::stuck || is_retried) && (group.moving() || !failover::is_unproven(tree, name)))
-      stuck = "resource '" + name + "': " + local.message;
+    const bool is_retried = local.machine.is<Machine::Terminating>() && !local.told.empty();
+    if ((local.machine.is_stuck() || is_retried) && (group.moving() || !failover::is_unproven(tree, name)))
+      stuck = "resource '" + name + "': " + local.machine.message();
   };
   std::for_each(resources.begin(), resources.end(), count);
   std::for_each(deleted_.begin(), deleted_.end(), count);  // They may still run.
@@ -232,8 +218,9 @@ void Executor::publish(const GroupRun& run, const std::vector<std::string>& reso
       // After a takeover, the owner must have had the address for as long as the dead node's kernel could
       // answer for it.
       const Local& local = locals_.at(name);
-      const bool alone = local.handed_over || now - local.online_since >= address_conflict_wait;
-      if (local.online_in == group.generation && alone)
+      const bool alone =
+          local.start.is_handover || now - local.machine.online_since() >= address_conflict_wait;
+      if (local.start.generation == group.generation && local.start.has_succeeded && alone)
         edit.require_key(resource_path(name))
             .set(resource_path(name), resource::EndedGeneration, group.generation);
     }

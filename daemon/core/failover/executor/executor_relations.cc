@@ -30,7 +30,6 @@ bool Executor::runs_here(const std::string& group) const {
 void Executor::apply_relations(GroupRun& run, Instant now) {
   const GroupFacts& group = run.group;
   if (!dirty_groups_.relations().contains(group.name)) return;
-  if (!relation_state().stop_cause(group.name).empty()) run.may_run = run.may_repair = false;
   run.awaits_dependents = awaits_dependents(group, now);
   const bool may_start = relation_state().start_problem(group.name, host_.arriving()).empty();
   run.awaits_required = !may_start;
@@ -40,7 +39,7 @@ void Executor::apply_relations(GroupRun& run, Instant now) {
   // A required group that decides to stop later in the log sees ActiveGeneration. If it decides earlier, this
   // node sees that decision before it starts anything.
   const bool runs = runs_here(group.name);
-  const bool starts = (run.may_run && failover::should_run(host_.database(), group.name)) || run.may_repair;
+  const bool starts = is_in(true, run.goals);
   const bool restarts =
       std::ranges::any_of(run.locals, [](const Local* local) { return local->started_here; });
   run.is_active = runs || (starts && (may_start || restarts));
@@ -50,11 +49,18 @@ void Executor::apply_relations(GroupRun& run, Instant now) {
     run.awaits_required = true;
 }
 
-// True while a group of ApartFrom, in either direction, has not stopped on this node.
-bool Executor::has_rival(const std::string& group) const {
-  const failover::GroupLinks& links = dirty_groups_.relations().of(group);
+// True while a group of ApartFrom, in either direction, or of the same enforced class has not stopped here.
+bool Executor::has_rival(const GroupFacts& group) const {
+  const failover::GroupLinks& links = dirty_groups_.relations().of(group.name);
   const auto runs = [&](const std::string& other) { return runs_here(other); };
-  return std::ranges::any_of(links.apart_from, runs) || std::ranges::any_of(links.displaces, runs);
+  const auto runs_or_restarts = [&](const std::string& other) {
+    return std::ranges::any_of(failover::resources_in(dirty_groups_.groups(), other), [&](const auto& name) {
+      const auto local = locals_.find(name);
+      return local != locals_.end() && (active(local->second) || local->second.started_here);
+    });
+  };
+  return std::ranges::any_of(links.apart_from, runs) || std::ranges::any_of(links.displaces, runs) ||
+         !failover::enforced_classmate(host_.database(), group, runs_or_restarts).empty();
 }
 
 // A stopping node keeps half of its time for its own resources.
@@ -67,13 +73,19 @@ Duration Executor::dependents_timeout() const {
 
 bool Executor::awaits_dependents(const GroupFacts& group, Instant now) {
   failover::RelationState& state = relation_state();
-  if (dirty_groups_.relations().of(group.name).dependents.empty() || !runs_here(group.name) ||
+  const failover::Relations& relations = dirty_groups_.relations();
+  const bool stops_last = is_stopping() && !relations.of(group.name).definition.empty();
+  if ((relations.of(group.name).dependents.empty() && !stops_last) || !runs_here(group.name) ||
       !(is_stopping() || state.will_stop(group.name)) || state.stops_unplanned(group) ||
       failover_asked_.contains(group.name)) {
     stop_waits_.erase(group.name);
     return false;
   }
-  const auto dependents = state.stoppable_dependents(group);
+  auto dependents = state.stoppable_dependents(group);
+  for (const auto& [name, resources] : dirty_groups_.groups())
+    if (stops_last && relations.of(name).definition.empty() && runs_here(name))
+      if (GroupFacts other = failover::read_group(host_.database(), name); !other.stuck())
+        dependents.push_back(std::move(other));
   const auto running = std::ranges::find_if(dependents, [&](const GroupFacts& other) {
     if (other.owner == host_.self()) return runs_here(other.name);
     return !host_.updates_stalled() &&

@@ -1,255 +1,76 @@
-// Handles monitor reports, and escalates failures.
+// Passes the reports of the monitors and the changes of the database to the resources.
 #include <algorithm>
 
 #include "core/failover/executor/executor.h"
-#include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
+#include "model/state/retries.h"
 #include "proto/published.h"
 
 namespace holdfast::core {
 
-using failover::ResourceFacts;
-
-namespace {
-constexpr Duration order_again_after = Duration::milliseconds(50);
-
-const char* state_name(monitor::State state) {
-  switch (state) {
-    case monitor::ONLINE:
-      return "Online";
-    case monitor::OFFLINE:
-      return "Offline";
-    case monitor::FAILED:
-      return "Failed";
-    case monitor::ONLINE_PENDING:
-      return "OnlinePending";
-    case monitor::OFFLINE_PENDING:
-      return "OfflinePending";
-    default:
-      return "Initializing";
-  }
-}
-
-std::vector<std::string> published_by(const monitor::Report& report) {
-  std::vector<std::string> out;
-  for (const auto& p : report.published()) out.push_back(p.name() + "=" + p.value());
-  return out;
-}
-}  // namespace
-
-void Executor::on_report(monitor::Report report, Instant now) {
-  auto it = locals_.find(report.resource());
-  if (it == locals_.end()) return;
-  Local& local = it->second;
-  report.set_message(without_secrets_of(host_.database(), report.resource(), report.message()));
+void Executor::on_report(monitor::Report report, Instant now, bool is_adoption) {
+  const std::string& name = report.resource();
+  const auto found = locals_.find(name);
+  if (found == locals_.end()) return;
+  Local& local = found->second;
+  Machine& machine = local.machine;
+  report.set_message(without_secrets_of(host_.database(), name, report.message()));
   for (auto& value : *report.mutable_published())
     if (value.name() == published_name::failed_check || value.name() == published_name::start_problem ||
         value.name() == published_name::waiting)
-      value.set_value(without_secrets_of(host_.database(), report.resource(), value.value()));
-  reported_[local.group].insert(report.resource());
+      value.set_value(without_secrets_of(host_.database(), name, value.value()));
+  reported_[local.group].insert(name);
   dirty_groups_.add(local.group);
-  // Ignore reports about a superseded order.
-  if (local.left || (report.order() != 0 && report.order() != local.order)) return;
-  const bool is_hold_report = report.held() != local.held;
-  if (is_hold_report) {
-    local.held = report.held();
-    host_.event(
-        "RESOURCE_HELD", report.resource(), "", local.held ? "held" : "released",
-        local.held ? "this node has lost contact with the cluster (lease expired)" : "the lease was renewed");
-  }
-  const Phase before = local.phase;
-  const bool was_failing = failing(local);
-  switch (report.state()) {
-    case monitor::ONLINE:
-      if (local.phase != Phase::online_pending && local.phase != Phase::online) return;
-      if (is_hold_report && local.phase == Phase::online && report.published().empty()) return;
-      if (const auto failure = published_value(published_by(report), published_name::failed_check);
-          failure.empty() != published_value(local.published, published_name::failed_check).empty())
-        host_.event("RESOURCE_STATE", report.resource(), "", failure.empty() ? "Online" : "Failed", failure);
-      local.phase = Phase::online;
-      if (before != Phase::online) local.online_in = local.generation, local.online_since = now;
-      local.restarting = false;
-      local.published = published_by(report);
-      if (const uint32_t pid = monitors_.pid(local.monitor); pid != 0)
-        local.published.push_back("MonitorProcessId=" + std::to_string(pid));
-      local.message = report.message();
-      break;
-    case monitor::ONLINE_PENDING:
-    case monitor::OFFLINE_PENDING: {  // Progress. If unsolicited, a Failed report follows.
-      const auto facts = failover::read_resource(host_.database(), report.resource());
-      if (report.order() == 0 && report.error() != 0)
-        on_failing(local, report, now + facts.pending_timeout + report_slack);
-      if (local.phase == Phase::online_pending || local.phase == Phase::offline_pending)
-        local.deadline = std::max(local.deadline, now + facts.pending_timeout);
-      if (const auto cause = published_value(published_by(report), published_name::waiting);
-          local.phase == Phase::online_pending && !cause.empty() && cause != local.message) {
-        local.message = cause;
-        host_.event("RESOURCE_STATE", report.resource(), "", "OnlinePending", cause);
-      }
-      return;
-    }
-    case monitor::OFFLINE:
-      on_offline(report.resource(), local, report, now);
-      break;
-    case monitor::FAILED:
-      on_failed(report.resource(), local, report, now);
-      break;
-    default:
-      return;
-  }
-  const bool succeeded =
-      (before == Phase::online_pending && local.phase == Phase::online) ||
-      (before == Phase::offline_pending && report.state() == monitor::OFFLINE && !was_failing);
-  if (!succeeded) runs_.erase(local.group);
-  if (before != local.phase)
-    host_.event("RESOURCE_STATE", report.resource(), "", state_name(report.state()), report.message());
+  if (report.order() != 0 && report.order() != local.order) return;  // The order was superseded.
+  const bool was_pending = machine.is_pending();
+  const auto facts = failover::read_resource(host_.database(), name);
+  if (is_adoption)
+    machine.adopt(report, facts, now);
+  else
+    machine.on_report(report, facts, now);
+  if (online(local)) local.start.has_succeeded = true;
+  if (const uint32_t pid = monitors_.pid(local.monitor);
+      pid != 0 && online(local) && published_value(machine.published(), "MonitorProcessId").empty())
+    machine.add_published("MonitorProcessId=" + std::to_string(pid));
+  settle(name, local, now);
+  // Only progress and success leave the rest of the group's evaluation valid.
+  if (!was_pending || machine.has_failed() || machine.is<Machine::Terminating, Machine::StopFailed>() ||
+      report.state() == monitor::FAILED)
+    runs_.erase(local.group);
 }
 
-// The monitor has begun to stop a failed resource, which can take as long as an orderly stop.
-void Executor::on_failing(Local& local, const monitor::Report& report, Instant deadline) {
-  if (local.phase != Phase::online && local.phase != Phase::offline_pending) return;
-  local.phase = Phase::offline_pending;
-  local.count_failure = true;
-  local.message = report.message();
-  local.deadline = deadline;
-  runs_.erase(local.group);
+// Draws the consequences that concern only this resource: its deadline, its restart policy and its events.
+void Executor::settle(const std::string& name, Local& local, Instant now) {
+  Machine& machine = local.machine;
+  if (now >= machine.deadline() && ready(local) && machine.on_deadline(now))
+    send(name, local, monitor::Order::TERMINATE, now);
+  if (now < machine.deadline()) wake(machine.deadline());
+  // An adopted resource can fail before its restart policy is known.
+  if (machine.is<Machine::Crashed>() && (!on_probation() || host_.ready())) {
+    const auto facts = failover::read_resource(host_.database(), name);
+    Machine::Blame blame = Machine::Blame::resource;
+    if (now < local.outage.excused_until && (local.outage.since.is_never() || machine.may_blame_storage()))
+      blame = Machine::Blame::storage;
+    if (facts.maintenance || failover::read_group(host_.database(), facts.group).maintenance)
+      blame = Machine::Blame::maintenance;
+    machine.count_failure(facts, blame, now);
+  }
+  for (auto& event : machine.take_events())
+    host_.event(std::move(event.kind), name, std::move(event.old_value), std::move(event.new_value),
+                std::move(event.cause));
 }
 
-void Executor::on_offline(const std::string& name, Local& local, const monitor::Report& report, Instant now) {
-  switch (local.phase) {
-    case Phase::online:
-    case Phase::online_pending:
-      // The lease expired before the order arrived. A resource that was not started has not failed.
-      if (report.order() != 0 && report.error() == static_cast<uint32_t>(ErrorCode::not_member)) {
-        local.phase = Phase::offline;
-        local.restarting = true;
-        local.not_before = now + order_again_after;
-        local.message = report.message();
-        return;
-      }
-      fail_resource(name, local,
-                    report.message().empty() ? "the resource stopped unexpectedly" : report.message(), now);
-      return;
-    case Phase::offline_pending:
-    case Phase::terminating:
-      // Only the answer to the order counts, because an unsolicited report may be older. After a reported
-      // hang, any report counts.
-      if (report.order() == 0 && !local.hangs && !failing(local)) return;
-      break;
-    case Phase::stuck:
-      break;
-    default:
-      return;
-  }
-  local.phase = Phase::offline;
-  local.published.clear();
-  if (report.dirty()) {
-    local.message = fmt::format("stopped by force: {}", report.message());
-    host_.event("RESOURCE_DIRTY", name, "", "Offline", local.message);
-  }
-  if (local.count_failure) {
-    local.count_failure = false;
-    fail_resource(name, local, local.message, now);
-  } else if (!report.dirty()) {
-    local.message.clear();
-  }
-}
-
-void Executor::on_failed(const std::string& name, Local& local, const monitor::Report& report, Instant now) {
-  switch (failing(local) ? Phase::online : local.phase) {
-    case Phase::offline_pending:
-      if (report.order() == 0) {  // The resource had just failed, and its monitor has stopped it.
-        if (!report.dirty()) fail_resource(name, local, report.message(), now);
-        return;
-      }
-      // The orderly stop failed, so use force.
-      local.message = fmt::format("the orderly stop failed: {}", report.message());
-      if (ready(local)) send(name, local, monitor::Order::TERMINATE, now);
-      return;
-    case Phase::terminating:
-      if (report.order() == 0 && report.state() == monitor::FAILED && !local.hangs)
-        return;  // The answer to terminate follows.
-      if (still_hangs(name, local, report, now)) return;
-      // After a failed terminate, only the preempt of a disk may take the resource over.
-      local.phase = Phase::stuck;
-      local.deadline = now + terminate_again_after;
-      local.message = fmt::format("the resource failed to stop: {}", report.message());
-      host_.event("RESOURCE_STATE", name, "", "Failed", local.message);
-      return;
-    case Phase::online:
-    case Phase::online_pending:
-      if (report.dirty() && ready(local)) {  // The monitor is not sure that the resource has stopped.
-        local.message = report.message();
-        local.count_failure = true;
-        send(name, local, monitor::Order::TERMINATE, now);
-        return;
-      }
-      fail_resource(name, local, report.message(), now);
-      return;
-    default:
-      return;
-  }
-}
-
-// If terminate hangs, the monitor exits after DeadlockTimeout and the cleanup stops the resource. The stop
-// has failed only if that does not happen either.
-bool Executor::still_hangs(const std::string& name, Local& local, const monitor::Report& report,
-                           Instant now) {
-  if (report.error() != static_cast<uint32_t>(ErrorCode::timeout)) return false;
-  const Duration limit = failover::read_resource(host_.database(), name).deadlock_timeout;
-  if (limit >= Duration::milliseconds(infinite)) return false;
-  local.hangs = true;
-  local.deadline = now + limit + deadlock_slack;
-  local.message =
-      fmt::format("the force-stop hangs, so the resource monitor will be killed: {}", report.message());
-  return true;
-}
-
-// Counts the failure of a stopped resource, then schedules a restart or gives up.
-void Executor::fail_resource(const std::string& name, Local& local, const std::string& why, Instant now) {
-  const ResourceFacts facts = failover::read_resource(host_.database(), name);
-  local.published.clear();
-  local.phase = Phase::failed;
-  local.play_failure = local.count_failure = false;
-  local.message = why.empty() ? "the resource failed without a message" : why;
-  if (on_probation() && !host_.ready()) {  // The restart policy is not known yet.
-    local.count_failure = true;
-    return;
-  }
-  while (!local.failures.empty() && now - local.failures.front() > facts.restart_period)
-    local.failures.pop_front();
-  local.failures.push_back(now);
-  host_.event("RESOURCE_STATE", name, "", "Failed", local.message);
-  if (facts.maintenance || failover::read_group(host_.database(), local.group).maintenance) {
-    local.failures.pop_back();  // The failure is only reported.
-    return;
-  }
-  if (facts.restart_action != 0 && local.failures.size() <= facts.restart_threshold) {
-    local.phase = Phase::offline;
-    local.restarting = true;
-    local.not_before = now + facts.restart_delay;
-    return;
-  }
-  local.exhausted = true;
-  local.restarting = false;
+void Executor::terminate(const std::string& name, Local& local, Instant now) {
+  settle(name, local, now);
+  if (local.machine.can_terminate()) send(name, local, monitor::Order::TERMINATE, now);
 }
 
 std::vector<std::string> Executor::held() const {
   std::vector<std::string> out;
   for (const auto& [name, local] : locals_)
-    if (local.held && active(local)) out.push_back(name);
+    if (local.machine.is_suspended()) out.push_back(name);
   return out;
-}
-
-void Executor::start_over(Local& local) {
-  local.failures.clear();
-  local.exhausted = false;
-  local.restarting = false;
-  local.not_before = {};
-  if (local.phase != Phase::failed) return;
-  local.phase = local.order == 0 ? Phase::closed : Phase::offline;
-  local.count_failure = false;
 }
 
 void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
@@ -280,8 +101,8 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
     Local& local = it->second;
     if (n.name == resource::State &&
         n.kind == Kind::value_deleted) {  // An administrator has reset the resource.
-      start_over(local);
-      if (!active(local)) local.message.clear();
+      local.machine.forget_failures();
+      if (!active(local)) local.machine.explain({});
     }
     if (n.name == resource::FormerClaims && announced_) local.inherits_object = true;
     // Another node may have run the resource in its previous group.
@@ -289,16 +110,17 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
     if ((n.name == resource::Group || n.name == resource::Type || n.kind == Kind::key_deleted) && announced_)
       local.replaced = true;
     // Earlier changes are only a replay of the log.
-    if (n.name == resource::FailRequest && n.kind == Kind::value_set && local.phase == Phase::online &&
-        announced_)
-      local.play_failure = true;
+    if (n.name == resource::FailRequest && n.kind == Kind::value_set && announced_)
+      local.machine.request_failure();
   }
   if (new_generation.empty()) return;
   for (auto& [name, local] : locals_) {
     const auto group = new_generation.find(local.group);
     if (group == new_generation.end()) continue;
-    start_over(local);
-    if (group->second && !active(local)) local.message.clear();
+    // A retry of the group leaves out the resources that must never be retried.
+    if (group->second || failover::retry_pause(failover::read_resource(host_.database(), name), 0))
+      local.machine.forget_failures();
+    if (group->second && !active(local)) local.machine.explain({});
   }
 }
 

@@ -2,38 +2,44 @@
 #include "core/failover/executor/executor.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
-#include "proto/published.h"
+#include "model/state/retries.h"
 
 namespace holdfast::core {
 
 void Executor::check_supervised_groups(Instant now) {
   std::erase_if(supervised_, [&](const auto& entry) {
-    entry.second <= now ? dirty_groups_.add(entry.first) : wake(entry.second);
+    if (entry.second <= now)
+      dirty_groups_.add(entry.first);
+    else
+      wake(entry.second);
     return entry.second <= now;
   });
+}
+
+// Returns true if the resource has been online for this time. Otherwise, its group is evaluated again then.
+bool Executor::has_lasted(const Local& local, Duration time, Instant now) {
+  if (!online(local)) return false;
+  const Instant end = local.machine.online_since() + time;
+  if (now >= end) return true;
+  // Rounding up lets the resources of a large group share their updates.
+  const int64_t step = time.ns / 10;
+  const Instant due{(end.ns / step + 1) * step};
+  Instant& check = supervised_.try_emplace(local.group, due).first->second;
+  check = std::min(check, due);
+  wake(check);
+  return false;
 }
 
 void Executor::end_supervision(Edit& edit, const failover::GroupFacts& group,
                                const std::vector<std::string>& resources, Instant now) {
   const Tree& tree = host_.database();
-  const auto is_proven = [&](const Local& local) {
-    if (local.phase != Phase::online) return false;
-    if (now >= local.online_since + proven_after) return true;
-    // Rounding up to a second lets the resources of a large group share their updates.
-    constexpr int64_t second = Duration::seconds(1).ns;
-    const Instant due{((local.online_since + proven_after).ns / second + 1) * second};
-    Instant& check = supervised_.try_emplace(group.name, due).first->second;
-    check = std::min(check, due);
-    wake(check);
-    return false;
-  };
-  bool arrived = !group.return_to.is_none() && group_may_run(group), started = false;
+  const auto is_proven = [&](const Local& local) { return has_lasted(local, proven_after, now); };
   for (const auto& name : resources) {
     Local& local = locals_.at(name);
     const std::string path = resource_path(name);
     const Tree::Key& key = tree.key(path);
     const uint64_t request = key.get(resource::RestartRequest);
-    const bool restarted = request != 0 && request == local.restart && local.phase == Phase::online;
+    const bool restarted = request != 0 && request == local.start.restart && online(local);
     if (restarted && key.get(resource::RestartDone) != request)
       edit.require_key(path).set(path, resource::RestartDone, request);
     if (request != 0 && (failover::restart_request(tree, key) == 0 || (restarted && is_proven(local))))
@@ -42,14 +48,34 @@ void Executor::end_supervision(Edit& edit, const failover::GroupFacts& group,
       edit.require_unchanged(path, Sequence{key.newest_below})
           .require_key(path)
           .unset(path, resource::Unproven);
-    started = started || local.phase == Phase::online;
-    if (arrived && (active(local) || local.restarting)) arrived = is_proven(local);
   }
-  if (!arrived || (!started && failover::wanted_online(tree, group, resources))) return;
+  if (!group_may_run(group) || group.failed || group.failover_wanted() ||
+      failover_asked_.contains(group.name))
+    return;
+  const auto all_have_lasted = [&](Duration time) {
+    return std::ranges::all_of(resources, [&](const std::string& name) {
+      const Local& local = locals_.at(name);
+      return !(active(local) || local.machine.is<Machine::Restarting>()) || has_lasted(local, time, now);
+    });
+  };
+  const auto runs = [&] {
+    return failover::runs_as_wanted(tree, group, host_.members(), host_.wall_time_ms());
+  };
   const std::string path = group_path(group.name);
-  edit.require_unchanged(path, Sequence{tree.key(path).changed_at});
-  for (const auto name : Names{group::ReturnTo, group::MoveFailedOn, group::FailedBeforeMove})
-    if (tree.find_value(path, name) != nullptr) edit.unset(path, name);
+  const Tree::Key& key = tree.key(path);
+  if (key.find(group::SameNodeAs) != nullptr && !key.get(group::HasRun) && runs() &&
+      all_have_lasted(start_confirmed_after))
+    edit.set(path, group::HasRun, true);
+  const bool ends_move = !group.return_to.is_none() &&
+                         (runs_here(group.name) || !failover::wanted_online(tree, group, resources));
+  const bool ends_outage =
+      (key.find(group::FailedResources) != nullptr || key.find(group::RetryAwaits) != nullptr) && runs();
+  if ((!ends_move && !ends_outage) || !all_have_lasted(proven_after)) return;
+  edit.require_unchanged(path, Sequence{key.changed_at});
+  if (ends_outage) failover::end_outage(tree, group.name, &edit);
+  for (const auto name : Names{group::ReturnTo, group::MoveFailedOn, group::MoveFailure, group::MoveFailedAt,
+                               group::FailedBeforeMove})
+    if (ends_move && key.find(name) != nullptr) edit.unset(path, name);
 }
 
 void Executor::add_pending_changes(Edit& edit, const std::string& resource) {
@@ -60,20 +86,22 @@ void Executor::add_pending_changes(Edit& edit, const std::string& resource) {
   std::set<std::string> changed;
   if (active(local)) {
     const auto configured = failover::start_settings(tree, resource);
-    if (!local.settings) {  // adopted: only the names of the outdated values are known
-      local.settings = configured;
-      for (const auto& name : reported) (*local.settings)[name].clear();
+    if (!local.start.settings) {  // adopted: only the names of the outdated values are known
+      local.start.settings = configured;
+      for (const auto& name : reported) (*local.start.settings)[name].clear();
     }
-    for (const auto& [name, value] : *local.settings)
+    for (const auto& [name, value] : *local.start.settings)
       if (!configured.contains(name) || configured.at(name) != value) changed.insert(name);
     for (const auto& [name, value] : configured)
-      if (!local.settings->contains(name)) changed.insert(name);
+      if (!local.start.settings->contains(name)) changed.insert(name);
   }
   const std::vector<std::string> names(changed.begin(), changed.end());
   if (names == reported) return;
   edit.require_key(path);
-  names.empty() ? edit.unset(path, resource::PendingChanges)
-                : edit.set(path, resource::PendingChanges, names);
+  if (names.empty())
+    edit.unset(path, resource::PendingChanges);
+  else
+    edit.set(path, resource::PendingChanges, names);
 }
 
 }  // namespace holdfast::core

@@ -41,6 +41,8 @@ class FailoverHost {
   virtual Load load_of(NodeId node) const = 0;
   // True for a member that is heard on every network and reaches the quorum LUN.
   virtual bool sound(NodeId node) const = 0;
+  // When the member has joined, according to its heartbeats. Never, if they do not say.
+  virtual Instant member_since(NodeId) const { return {}; }
   // True while no member reaches the quorum LUN, so that no update can be committed.
   virtual bool updates_stalled() const { return false; }
 

@@ -28,19 +28,6 @@ std::vector<const CandidateNode*> walk(const PlacementQuestion& q) {
   return order;
 }
 
-std::string penalty_text(const CandidateNode& node) {
-  if (!node.out_of_reach.empty()) return fmt::format("is not ready for resource '{}'", node.out_of_reach);
-  if (node.connectivity != 0) return fmt::format("has poor connectivity ({})", node.connectivity_text);
-  if (!node.stops_group.empty())
-    return fmt::format("would keep group '{}' from running there", node.stops_group);
-  if (node.quarantined) return "is quarantined after repeated failures";
-  if (!node.avoided_group.empty()) return fmt::format("has group '{}' (PreferApartFrom)", node.avoided_group);
-  if (node.neighbour) return "runs a group of the same anti-affinity class";
-  if (!node.awaited_instance.empty())
-    return fmt::format("is still starting the required group '{}'", node.awaited_instance);
-  return fmt::format("has a score of {} from {}", node.score, node.score_text);
-}
-
 std::string load_text(const CandidateNode& node) {
   const Load& load = node.load;
   std::string text = std::to_string(node.groups) + (node.groups == 1 ? " group, cpu " : " groups, cpu ") +
@@ -58,6 +45,18 @@ bool lighter(const CandidateNode* a, const CandidateNode* b) {
 }
 
 }  // namespace
+
+std::string CandidateNode::penalty_text() const {
+  if (!out_of_reach.empty()) return fmt::format("is not ready for resource '{}'", out_of_reach);
+  if (connectivity != 0) return fmt::format("has poor connectivity ({})", connectivity_text);
+  if (!stops_group.empty()) return fmt::format("would keep group '{}' from running there", stops_group);
+  if (quarantined) return "is quarantined after repeated failures";
+  if (!avoided_group.empty()) return fmt::format("has group '{}' (PreferApartFrom)", avoided_group);
+  if (neighbour) return "runs a group of the same anti-affinity class";
+  if (!awaited_instance.empty())
+    return fmt::format("is still starting the required group '{}'", awaited_instance);
+  return fmt::format("has a score of {} from {}", score, score_text);
+}
 
 int CandidateNode::penalties() const {
   constexpr uint32_t connectivity_max = 127;
@@ -89,7 +88,7 @@ std::string Fitness::text() const {
     case Unfit::failed_before:
       return "has failed to run the group within FailoverPeriod";
     case Unfit::unsuitable:
-      return "has a penalty, or has only just returned";
+      return detail.empty() ? "has a penalty, or has only just returned" : detail;
     case Unfit::not_possible:
       return fmt::format("is not a possible owner of resource '{}'", detail);
     case Unfit::vetoed:
@@ -97,7 +96,7 @@ std::string Fitness::text() const {
     case Unfit::no_watchdog:
       return "has no armed watchdog, which AwaitReset needs";
     case Unfit::excluded:
-      return "is the current owner";
+      return detail.empty() ? "is the current owner" : detail;
     case Unfit::no_better:
       return "has not confirmed a better connectivity";
   }
@@ -150,11 +149,11 @@ Placement place(const PlacementQuestion& q) {
     verdict.candidate = node->can_take(q.enforced);
     if (node == chosen) {
       verdict.why = why;
-      if (node->penalties() != 0) verdict.why += fmt::format(", though it {}", penalty_text(*node));
+      if (node->penalties() != 0) verdict.why += fmt::format(", though it {}", node->penalty_text());
     } else if (!node->fitness.ok()) {
       verdict.why = node->fitness.text();
     } else if (node->penalties() != 0) {
-      verdict.why = penalty_text(*node);
+      verdict.why = node->penalty_text();
     } else {
       verdict.why = by_load ? "has " + load_text(*node) : "is ranked lower";
     }

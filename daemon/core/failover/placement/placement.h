@@ -33,11 +33,11 @@ enum class Unfit : uint8_t {
   apart,          // The node has the group `detail` (ApartFrom).
   no_instance,    // The required instance `detail` will not come online.
   failed_before,  // The move is optional, and the group has failed on the node.
-  unsuitable,     // The move is optional, and the node has a penalty or has only just returned.
+  unsuitable,     // The move is optional, and the node has the drawback `detail`.
   not_possible,   // PossibleOwners of the resource `detail`
   vetoed,         // `detail` has the resource and its reason.
   no_watchdog,    // The group has AwaitReset.
-  excluded,       // The node is the current owner.
+  excluded,       // The node is the current owner, or `detail` says why the move avoids it.
   no_better,      // The node has not confirmed a better connectivity than the owner's.
 };
 
@@ -76,7 +76,8 @@ struct CandidateNode {
   bool can_take(bool enforced_anti_affinity) const {
     return fitness.ok() && !(neighbour && enforced_anti_affinity);
   }
-  bool welcome() const { return fitness.ok() && penalties() == 0; }
+  // Describes the heaviest penalty as a predicate, such as "is quarantined after repeated failures".
+  std::string penalty_text() const;
 };
 
 struct PlacementQuestion {

@@ -16,7 +16,7 @@ NodeId PlacementSnapshot::node_of(const std::string& group) const {
 
 std::string PlacementSnapshot::first_on(const std::vector<std::string>& groups, NodeId node) const {
   const auto found = std::ranges::find_if(groups, [&](const auto& group) {
-    return node_of(group) == node && failover::should_run(tree_, group);
+    return node_of(group) == node && failover::takes_room(tree_, group, members_);
   });
   return found == groups.end() ? "" : *found;
 }
@@ -68,26 +68,29 @@ Fitness PlacementSnapshot::relation_fitness(const std::string& group, NodeId nod
 CandidateNode PlacementSnapshot::as_follower(const std::string& follower, NodeId id) const {
   CandidateNode node;
   node.id = id;
-  if (!runs_on(follower, id)) judge(&node, demands_of(tree_.resources_of(follower)));
+  if (!runs_on(follower, id)) {
+    judge(&node, demands_of(tree_.resources_of(follower)));
+    node.neighbour =
+        tree_.get("cluster", cluster::ClusterEnforcedAntiAffinity) != 0 && has_neighbour(follower, id);
+  }
   if (node.fitness.ok()) node.fitness = fitness_beside_others(follower, id);
   return node;
 }
 
 std::string PlacementSnapshot::stranded_follower(const std::string& leader, NodeId node) const {
-  const bool enforced = tree_.get("cluster", cluster::ClusterEnforcedAntiAffinity) != 0;
   for (const auto& follower : relations_.of(leader).followers)
-    if (failover::should_run(tree_, follower) &&
-        (!as_follower(follower, node).fitness.ok() ||
-         (enforced && has_neighbour(follower, node) && !runs_on(follower, node))))
-      return follower;
+    if (failover::should_run(tree_, follower) && !as_follower(follower, node).can_take(true)) return follower;
   return {};
 }
 
-void PlacementSnapshot::add_penalties_of(const std::string& group, CandidateNode* node) const {
+void PlacementSnapshot::add_penalties_of(const std::string& group, const Options& options,
+                                         CandidateNode* node) const {
   const failover::GroupLinks& links = relations_.of(group);
-  if (node->stops_group.empty()) node->stops_group = first_on(links.displaces, node->id);
   if (node->avoided_group.empty()) node->avoided_group = first_on(links.avoids, node->id);
-  if (node->avoided_group.empty()) node->avoided_group = first_on(links.avoided_by, node->id);
+  if (!options.ignores_yielding) {
+    if (node->stops_group.empty()) node->stops_group = first_on(links.displaces, node->id);
+    if (node->avoided_group.empty()) node->avoided_group = first_on(links.avoided_by, node->id);
+  }
   for (const auto& other : tree_.get(group_path(group), group::Requires)) {
     if (!failover::is_parallel(tree_, other)) continue;
     const auto instance = failover::read_group(tree_, failover::instance_name(tree_, other, node->id));
@@ -97,26 +100,29 @@ void PlacementSnapshot::add_penalties_of(const std::string& group, CandidateNode
 }
 
 // A leader is placed for all of its followers, so their penalties count too.
-void PlacementSnapshot::apply_relations(const std::string& group, CandidateNode* node) const {
+void PlacementSnapshot::apply_relations(const std::string& group, const Options& options,
+                                        CandidateNode* node) const {
   if (!node->fitness.ok() || !relations_.contains(group)) return;
   node->fitness = relation_fitness(group, node->id);
   if (!node->fitness.ok()) return;
   node->stops_group = stranded_follower(group, node->id);
-  add_penalties_of(group, node);
+  add_penalties_of(group, options, node);
   for (const auto& follower : relations_.of(group).followers) {
-    if (!failover::should_run(tree_, follower)) continue;
-    add_penalties_of(follower, node);
-    if (node->out_of_reach.empty()) node->out_of_reach = as_follower(follower, node->id).out_of_reach;
+    if (follower != options.follower && !failover::should_run(tree_, follower)) continue;
+    add_penalties_of(follower, options, node);
+    const CandidateNode own = as_follower(follower, node->id);
+    if (node->out_of_reach.empty()) node->out_of_reach = own.out_of_reach;
+    if (follower != options.follower) continue;
+    node->fitness = own.fitness;
+    node->neighbour = node->neighbour || own.neighbour;
   }
 }
 
 PlacementQuestion PlacementSnapshot::joint_question(const std::string& group, PlacementCause cause,
                                                     NodeSet excluded) const {
   const std::string& leader = relations_.placed_with(group);
-  PlacementQuestion q = question(leader, tree_.resources_of(leader), cause, excluded);
-  for (auto& node : q.nodes)
-    if (leader != group && node.fitness.ok()) node.fitness = as_follower(group, node.id).fitness;
-  return q;
+  return question(leader, tree_.resources_of(leader), cause, excluded,
+                  {.only = {}, .follower = leader == group ? "" : group});
 }
 
 }  // namespace holdfast::core

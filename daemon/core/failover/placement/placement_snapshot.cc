@@ -34,6 +34,12 @@ PlacementSnapshot::PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t
     group.counts = key.number(group::PersistentState) != 0 && !key.get(group::Failed) &&
                    key.find(group::InstanceOf) == nullptr;
     group.classes = key.get(group::AntiAffinityClassNames);
+    if (!group.classes.empty()) {
+      const auto resources = tree.resources_of(name);
+      group.takes_room =
+          !failover::wanted_resources(tree, failover::read_group(tree, std::string(name))).empty() ||
+          !failover::is_stopped(tree, resources, members);
+    }
     count(groups_.emplace_hint(groups_.end(), name, std::move(group))->second, 1);
   });
 }
@@ -42,6 +48,7 @@ void PlacementSnapshot::count(const GroupHere& group, int by) {
   if (group.at.is_none() || group.at.value > nodes_max) return;
   NodeHere& here = here_[group.at.value];
   if (group.counts) here.groups += static_cast<uint64_t>(by);
+  if (!group.takes_room) return;
   for (const auto& name : group.classes) here.classes[name] += by;
 }
 
@@ -53,20 +60,22 @@ void PlacementSnapshot::decided(const std::string& group, NodeId to) {
   count(it->second, 1);
 }
 
-GroupConnectivity PlacementSnapshot::connectivity(const std::string& group, NodeId node) const {
+GroupConnectivity PlacementSnapshot::own_connectivity(const std::string& group, NodeId node) const {
   const auto report = connectivity_.find(node);
   if (report == connectivity_.end()) return {};
-  GroupConnectivity sum;
-  const auto add = [&](const std::string& name) {
-    const auto entry = report->second.find(name);
-    if (entry == report->second.end()) return;
-    sum.confirmed = sum.confirmed || entry->second.confirmed;
-    sum.severity += entry->second.severity;
-    sum.current_severity += entry->second.current_severity;
-    if (sum.why.empty()) sum.why = entry->second.why;
-  };
-  add(group);
-  std::ranges::for_each(relations_.of(group).followers, add);
+  const auto entry = report->second.find(group);
+  return entry == report->second.end() ? GroupConnectivity() : entry->second;
+}
+
+GroupConnectivity PlacementSnapshot::connectivity(const std::string& group, NodeId node) const {
+  GroupConnectivity sum = own_connectivity(group, node);
+  for (const auto& follower : relations_.of(group).followers) {
+    const GroupConnectivity part = own_connectivity(follower, node);
+    sum.confirmed = sum.confirmed || part.confirmed;
+    sum.severity += part.severity;
+    sum.current_severity += part.current_severity;
+    if (sum.why.empty()) sum.why = part.why;
+  }
   return sum;
 }
 
@@ -76,7 +85,8 @@ bool PlacementSnapshot::has_neighbour(const std::string& group, NodeId node) con
   const NodeHere& here = here_[node.value];
   return std::ranges::any_of(self->second.classes, [&](const std::string& name) {
     const auto it = here.classes.find(name);
-    return it != here.classes.end() && it->second > (self->second.at == node ? 1 : 0);
+    return it != here.classes.end() &&
+           it->second > (self->second.at == node && self->second.takes_room ? 1 : 0);
   });
 }
 
@@ -129,18 +139,12 @@ void PlacementSnapshot::judge(CandidateNode* node, const std::vector<Demand>& de
   }
 }
 
-Fitness PlacementSnapshot::fitness(NodeId id, const std::vector<std::string>& resources) const {
-  auto it = std::find_if(nodes_.begin(), nodes_.end(), [&](const auto& n) { return n.id == id; });
-  if (it == nodes_.end()) return {Unfit::unconfigured, {}};
-  CandidateNode node = *it;
-  judge(&node, demands_of(resources));
-  return node.fitness;
-}
-
 std::vector<std::string> PlacementSnapshot::able(const std::string& group,
                                                  const std::vector<std::string>& resources) const {
   std::vector<std::string> names;
-  const auto asked = question(group, resources, PlacementCause::manual, {});
+  const auto asked =
+      question(group, resources, PlacementCause::manual, {},
+               {.only = {}, .despite_pause = !relations_.of(group).leader.empty(), .follower = {}});
   for (const auto& node : asked.nodes)
     if (node.can_take(asked.enforced)) names.push_back(node.name);
   return names;
@@ -148,7 +152,7 @@ std::vector<std::string> PlacementSnapshot::able(const std::string& group,
 
 PlacementQuestion PlacementSnapshot::question(const std::string& group,
                                               const std::vector<std::string>& resources, PlacementCause cause,
-                                              NodeSet excluded) const {
+                                              NodeSet excluded, const Options& options) const {
   const Tree::Key& key = tree_.key(group_path(group));
   PlacementQuestion q;
   q.cause = cause;
@@ -159,23 +163,31 @@ PlacementQuestion PlacementSnapshot::question(const std::string& group,
     if (auto it = ids_.find(name); it != ids_.end()) q.preferred.push_back(it->second);
   const auto demands = demands_of(resources);
   const auto self = groups_.find(group);
-  const uint32_t owner_severity = connectivity(group, q.owner).current_severity;
-  q.nodes = nodes_;
-  for (auto& node : q.nodes) {
+  // A connectivity move must help the group that causes it, and the unit as a whole.
+  const std::string& unhealthy = options.follower.empty() ? group : options.follower;
+  const uint32_t own_severity = own_connectivity(unhealthy, q.owner).current_severity;
+  const uint32_t unit_severity = connectivity(group, q.owner).current_severity;
+  for (const auto& known : nodes_) {
+    if (!options.only.is_none() && known.id != options.only) continue;
+    CandidateNode& node = q.nodes.emplace_back(known);
+    if (options.despite_pause && is_in(node.fitness.unfit, std::array{Unfit::paused, Unfit::draining}))
+      node.fitness = {};
     judge(&node, demands);
-    if (node.fitness.ok() && excluded.contains(node.id)) node.fitness = {Unfit::excluded, {}};
-    apply_relations(group, &node);
+    if (node.fitness.ok() && excluded.contains(node.id))
+      node.fitness = {Unfit::excluded, node.id == q.owner ? "" : "was tried before"};
+    node.neighbour = has_neighbour(group, node.id);
+    apply_relations(group, options, &node);
     const GroupConnectivity reported = connectivity(group, node.id);
     node.connectivity = reported.severity;
     if (reported.severity != 0) node.connectivity_text = reported.why;
-    const bool is_better =
-        reported.confirmed && reported.severity < owner_severity && node.out_of_reach.empty();
+    const bool is_better = reported.confirmed && node.out_of_reach.empty() &&
+                           own_connectivity(unhealthy, node.id).severity < own_severity &&
+                           (options.follower.empty() || reported.severity < unit_severity);
     if (cause == PlacementCause::connectivity && node.fitness.ok() && !is_better)
       node.fitness = {Unfit::no_better, {}};
     const NodeHere& here = here_[node.id.value];
     const bool is_here = self != groups_.end() && self->second.at == node.id;
     node.groups = here.groups - (is_here && self->second.counts ? 1 : 0);
-    node.neighbour = has_neighbour(group, node.id);
   }
   return q;
 }

@@ -22,16 +22,23 @@ class PlacementSnapshot {
   PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t wall_ms,
                     const std::function<Load(NodeId)>& load_of);
 
-  // Whether a forced move can take a group with these resources to the node. Ignores anti-affinity.
-  Fitness fitness(NodeId node, const std::vector<std::string>& resources) const;
+  struct Options {
+    NodeId only;                    // If set, the question has no other node.
+    bool despite_pause = false;     // Paused and draining nodes are eligible.
+    bool ignores_yielding = false;  // The groups that give way to this group cause no penalty.
+    std::string follower;           // This follower must be able to run on the node too.
+  };
+
   // Names of the nodes that can take the group, as placement decides it.
   std::vector<std::string> able(const std::string& group, const std::vector<std::string>& resources) const;
   // `excluded` contains the current owner if the group must leave it.
   PlacementQuestion question(const std::string& group, const std::vector<std::string>& resources,
-                             PlacementCause cause, NodeSet excluded) const;
+                             PlacementCause cause, NodeSet excluded, const Options& options) const;
+  GroupConnectivity own_connectivity(const std::string& group, NodeId node) const;
   // For a leader, this includes the checks of its followers.
   GroupConnectivity connectivity(const std::string& group, NodeId node) const;
   void decided(const std::string& group, NodeId to);
+  size_t group_count() const { return groups_.size(); }
 
   // placement_relations.cc. All answers count planned moves as finished.
   const failover::Relations& relations() const { return relations_; }
@@ -41,7 +48,7 @@ class PlacementSnapshot {
   PlacementQuestion joint_question(const std::string& group, PlacementCause cause, NodeSet excluded) const;
   // Returns a follower that should run but cannot run on the node, or an empty string.
   std::string stranded_follower(const std::string& leader, NodeId node) const;
-  // Returns the first of the groups that should run on the node, or an empty string.
+  // Returns the first of the groups that takes room on the node, or an empty string.
   std::string first_on(const std::vector<std::string>& groups, NodeId node) const;
   // For a follower, returns the node of its leader.
   NodeId node_of(const std::string& group) const;
@@ -50,6 +57,7 @@ class PlacementSnapshot {
   struct GroupHere {
     NodeId at;
     bool counts = false;
+    bool takes_room = false;
     std::vector<std::string> classes;
   };
   struct NodeHere {
@@ -68,8 +76,8 @@ class PlacementSnapshot {
   void judge(CandidateNode* node, const std::vector<Demand>& demands) const;
   bool has_neighbour(const std::string& group, NodeId node) const;
   // placement_relations.cc
-  void apply_relations(const std::string& group, CandidateNode* node) const;
-  void add_penalties_of(const std::string& group, CandidateNode* node) const;
+  void apply_relations(const std::string& group, const Options& options, CandidateNode* node) const;
+  void add_penalties_of(const std::string& group, const Options& options, CandidateNode* node) const;
   Fitness fitness_beside_others(const std::string& group, NodeId node) const;
   CandidateNode as_follower(const std::string& follower, NodeId id) const;
   const std::string& missing_instance(const std::string& group, NodeId node) const;

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "core/failover/placement/placement_snapshot.h"
+#include "core/failover/placement/admission.h"
+#include "model/codes/codes.h"
 #include "model/fencing/resets.h"
 #include "model/relations/parallel.h"
 #include "model/state/dependency_graph.h"
@@ -18,15 +19,31 @@
 namespace holdfast::core::failover {
 namespace {
 
+constexpr uint64_t level_of_unit_rules = 5;
+constexpr uint64_t hour_ms = 3'600'000;
+
 bool is_about_to_stop(const Tree& tree, const GroupFacts& group, NodeSet members, uint64_t wall_ms) {
   const Tree::Key& owner = tree.key(node_path(group.owner));
   if (owner.get(node::Stopping)) return true;
   if (group.maintenance || !members.contains(group.owner)) return false;
   if (group.moving() || group.failover_wanted()) return true;
   if (!owner.get(node::Draining) || !group.move_failed_on.empty()) return false;
-  const auto resources = tree.resources_of(group.name);
-  return running_in_maintenance(tree, resources).empty() &&
-         !PlacementSnapshot(tree, members, wall_ms, {}).able(group.name, resources).empty();
+  return static_cast<bool>(
+      admit(Situation({tree, members, wall_ms}), {MoveKind::drain, group.name, NodeSet::of(group.owner)}));
+}
+
+bool are_needs_met(const Tree& tree, const std::string& resource, const std::set<std::string>& providers) {
+  return std::ranges::all_of(
+      tree.get(resource_path(resource), resource::Dependencies), [&](const auto& need) {
+        return std::ranges::any_of(alternatives(need),
+                                   [&](const auto& name) { return providers.contains(name); });
+      });
+}
+
+std::string cause_of_move(const Tree& tree, const GroupFacts& group) {
+  const Tree::Key& key = tree.key(group_path(group.name));
+  const bool is_current = key.get(group::OwnerCauseGeneration) == group.generation + (group.moving() ? 1 : 0);
+  return is_current ? key.get(group::OwnerCause) : owner_cause::planned;
 }
 
 }  // namespace
@@ -51,25 +68,65 @@ Fitness permission_to_start(const Tree& tree, const std::vector<std::string>& re
   return {};
 }
 
-Instant next_veto_check(const Tree& tree, const std::vector<std::string>& resources, uint64_t wall_ms,
-                        Instant now) {
-  Instant next = Instant::infinite();
+std::optional<Duration> next_veto_check(const Tree& tree, const std::vector<std::string>& resources,
+                                        uint64_t wall_ms) {
+  uint64_t first_end = UINT64_MAX;
   for (const auto& resource : resources)
     tree.visit_children(resource_path(resource) + "/Feedback", [&](std::string_view, const Tree::Key& said) {
       if (said.get(feedback::Veto) && said.get(feedback::Until) > wall_ms)
-        next = std::min(next, now + until_wall_time(said.get(feedback::Until), wall_ms));
+        first_end = std::min(first_end, said.get(feedback::Until));
     });
-  return next;
+  return first_end == UINT64_MAX ? std::nullopt : std::optional(until_wall_time(first_end, wall_ms));
 }
 
-std::string connectivity_move_problem(const Tree& tree, const GroupFacts& group,
-                                      const std::vector<std::string>& resources) {
-  if (group.maintenance || in_maintenance(tree, group.owner) ||
-      !running_in_maintenance(tree, resources).empty())
-    return "maintenance prevents moves";
-  if (group.stuck()) return "a resource failed to stop";
-  if (tree.get(group_path(group.name), group::FailoverThreshold) == 0) return "FailoverThreshold is 0";
-  return {};
+bool should_run(const Tree& tree, const std::string& group) {
+  const GroupFacts facts = read_group(tree, group);
+  return !facts.failed && !wanted_resources(tree, facts).empty();
+}
+
+bool takes_room(const Tree& tree, const std::string& group, NodeSet members) {
+  if (!tree.get(group_path(group), group::Failed)) return should_run(tree, group);
+  return std::ranges::any_of(tree.resources_of(group), [&](const std::string& name) {
+    return resource_state(tree, name, members) == ResourceState::online ||
+           resource_state(tree, name, members) == ResourceState::online_pending;
+  });
+}
+
+// The owners of earlier releases do not write HasRun.
+bool has_run(const Tree& tree, const std::string& follower) {
+  return tree.get(group_path(follower), group::HasRun) ||
+         (tree.get("cluster", cluster::FunctionalLevel) < level_of_unit_rules &&
+          std::ranges::any_of(tree.resources_of(follower), [&](const std::string& name) {
+            return tree.find_value(resource_path(name), resource::OnlineMs) != nullptr;
+          }));
+}
+
+std::string enforced_classmate(const Tree& tree, const GroupFacts& group,
+                               const std::function<bool(const std::string&)>& runs) {
+  const Tree::Key &settings = tree.key("cluster"), &own = tree.key(group_path(group.name));
+  if (settings.get(cluster::ClusterEnforcedAntiAffinity) == 0 ||
+      settings.get(cluster::FunctionalLevel) < level_of_unit_rules ||
+      own.get(group::ForcedGeneration) == group.generation)
+    return {};
+  const auto classes = own.get(group::AntiAffinityClassNames);
+  if (classes.empty()) return {};
+  std::string found;
+  tree.visit_children("groups", [&](std::string_view name, const Tree::Key& key) {
+    if (!found.empty() || name == group.name || key.get(group::Owner) != group.owner.value ||
+        key.get(group::ForcedGeneration) == key.get(group::Generation))
+      return;
+    const auto others = key.get(group::AntiAffinityClassNames);
+    if (std::ranges::find_first_of(classes, others) != classes.end() && runs(std::string(name))) found = name;
+  });
+  return found;
+}
+
+bool moves_after_failure(const Tree& tree, const GroupFacts& group) {
+  return cause_of_move(tree, group) != owner_cause::planned;
+}
+
+bool is_move_planned(const Tree& tree, const GroupFacts& group) {
+  return !moves_after_failure(tree, group) || cause_of_move(tree, group) == owner_cause::connectivity;
 }
 
 bool is_quarantined(const Tree& tree, NodeId node, uint64_t wall_ms) {
@@ -86,28 +143,15 @@ bool is_stopped(const Tree& tree, const std::vector<std::string>& resources, Nod
 
 bool runs_as_wanted(const Tree& tree, const GroupFacts& group, NodeSet members, uint64_t wall_ms) {
   if (group.failed) return false;
-  const auto names = tree.resources_of(group.name);
-  const auto needs_of = [&](size_t i) { return tree.get(resource_path(names[i]), resource::Dependencies); };
-  const DependencyGraph graph(names, [&](size_t i) { return providers_named(needs_of(i)); });
   std::set<std::string> running;
-  const auto is_met = [&](const std::string& need) {
-    const auto either = alternatives(need);
-    return std::any_of(either.begin(), either.end(),
-                       [&](const auto& name) { return running.contains(name); });
-  };
-  for (const size_t i : graph.providers_first) {
-    const auto needs = needs_of(i);
-    const bool wanted =
-        tree.number(resource_path(names[i]), resource::PersistentState, group.persistent ? 1 : 0) != 0;
-    if (!wanted || !std::all_of(needs.begin(), needs.end(), is_met)) continue;
-    const ResourceState state = resource_state(tree, names[i], members);
+  for (const auto& name : wanted_resources(tree, group)) {
+    if (!are_needs_met(tree, name, running)) continue;
+    const ResourceState state = resource_state(tree, name, members);
     if (state == ResourceState::online)
-      running.insert(names[i]);
-    else if ((state == ResourceState::failed && is_unproven(tree, names[i])) ||
-             is_missing_half(tree, names[i]))
+      running.insert(name);
+    else if ((state == ResourceState::failed && is_unproven(tree, name)) || is_missing_half(tree, name))
       continue;
-    else if (state != ResourceState::offline ||
-             permission_to_start(tree, names[i], group.owner, wall_ms).ok())
+    else if (state != ResourceState::offline || permission_to_start(tree, name, group.owner, wall_ms).ok())
       return false;
   }
   return !running.empty();
@@ -119,12 +163,9 @@ std::vector<std::string> wanted_resources(const Tree& tree, const GroupFacts& gr
   const DependencyGraph graph(names, [&](size_t i) { return providers_named(needs_of(i)); });
   std::set<std::string> found;
   std::vector<std::string> ordered;
-  const auto is_met = [&](const std::string& need) {
-    return std::ranges::any_of(alternatives(need), [&](const auto& name) { return found.contains(name); });
-  };
   for (const size_t i : graph.providers_first)
     if (tree.number(resource_path(names[i]), resource::PersistentState, group.persistent ? 1 : 0) != 0 &&
-        std::ranges::all_of(needs_of(i), is_met))
+        are_needs_met(tree, names[i], found))
       found.insert(ordered.emplace_back(names[i]));
   return ordered;
 }
@@ -192,14 +233,11 @@ std::string failback_window_warning(const std::string& group, const Tree::Key& k
                      has_start ? "FailbackWindowEnd" : "FailbackWindowStart");
 }
 
-bool left_on(const FailoverHost& host, const std::string& resource, NodeId node) {
-  return is_current_note(host.database(), left_path(resource, node), node) ||
-         host.reports_left(node, resource);
-}
-
 NodeId left_elsewhere(const FailoverHost& host, const std::string& resource) {
   for (NodeId node : node_ids(host.database()))
-    if (node != host.self() && left_on(host, resource, node)) return node;
+    if (node != host.self() && (is_current_note(host.database(), left_path(resource, node), node) ||
+                                host.reports_left(node, resource)))
+      return node;
   return {};
 }
 
@@ -228,14 +266,13 @@ bool in_failback_window(const Tree& tree, const std::string& path, uint64_t wall
 NodeSet recent_failures(const Tree& tree, const std::string& group, uint64_t wall_ms) {
   const Tree::Key& key = tree.key(group_path(group));
   // Even with a FailoverPeriod of 0, a group must not return at once.
-  const uint64_t period_ms = std::max<uint64_t>(1, key.get(group::FailoverPeriod)) * 3'600'000;
+  const uint64_t period_ms = std::max(hour_ms, failover_period_ms(key));
   return within_span(key.get(group::FailedOnSince), period_ms, wall_ms) ? NodeSet(key.get(group::FailedOn))
                                                                         : NodeSet();
 }
 
-bool failback_limit_reached(const Tree::Key& group, uint64_t wall_ms) {
-  return group.get(group::FailbackCount) >= failback_attempts_max &&
-         within_span(group.get(group::FailbackSince), group.get(group::FailoverPeriod) * 3'600'000, wall_ms);
+uint64_t failover_period_ms(const Tree::Key& group) {
+  return group.get(group::FailoverPeriod) * hour_ms;
 }
 
 }  // namespace holdfast::core::failover

@@ -12,9 +12,9 @@ Fitness permission_to_start(const Tree& tree, const std::string& resource, NodeI
 Fitness permission_to_start(const Tree& tree, const std::vector<std::string>& resources, NodeId node,
                             uint64_t wall_ms);
 
-// Returns when to check again because a veto of `resources` may have ended, or infinity.
-Instant next_veto_check(const Tree& tree, const std::vector<std::string>& resources, uint64_t wall_ms,
-                        Instant now);
+// Returns when to check again because a veto of `resources` may have ended.
+std::optional<Duration> next_veto_check(const Tree& tree, const std::vector<std::string>& resources,
+                                        uint64_t wall_ms);
 
 bool is_quarantined(const Tree& tree, NodeId node, uint64_t wall_ms);
 
@@ -22,6 +22,20 @@ bool is_stopped(const Tree& tree, const std::vector<std::string>& resources, Nod
 
 // The resources that are wanted online together with everything that they need, providers first.
 std::vector<std::string> wanted_resources(const Tree& tree, const GroupFacts& group);
+// True if the group has resources that should run, and has not failed.
+bool should_run(const Tree& tree, const std::string& group);
+// True if the group should run, or has failed and keeps some resources running.
+bool takes_room(const Tree& tree, const std::string& group, NodeSet members);
+// True if the follower has ever been online.
+bool has_run(const Tree& tree, const std::string& follower);
+// Returns a group on the same owner that `runs`, and beside which ClusterEnforcedAntiAffinity forbids a
+// start.
+std::string enforced_classmate(const Tree& tree, const GroupFacts& group,
+                               const std::function<bool(const std::string&)>& runs);
+// These concern the move that is under way, or else the last change of owner. A move for poor connectivity is
+// both.
+bool moves_after_failure(const Tree& tree, const GroupFacts& group);
+bool is_move_planned(const Tree& tree, const GroupFacts& group);
 // True if at least one resource is online, and so is every wanted resource that may run on the owner.
 bool runs_as_wanted(const Tree& tree, const GroupFacts& group, NodeSet members, uint64_t wall_ms);
 
@@ -40,21 +54,14 @@ NodeSet failback_nodes(const Tree& tree, const std::string& group);
 // Stores those of `nodes` that the group prefers to `owner`, which may be none.
 void set_failback_nodes(const Tree& tree, const std::string& group, NodeSet nodes, NodeId owner, Edit* edit);
 
-// Returns why poor connectivity must not move the group, or an empty string.
-std::string connectivity_move_problem(const Tree& tree, const GroupFacts& group,
-                                      const std::vector<std::string>& resources);
-
 // The nodes that a related group has left after a failure within FailoverPeriod, and that have not rejoined.
 NodeSet recent_failures(const Tree& tree, const std::string& group, uint64_t wall_ms);
 
-// A flapping node must not move its groups forever.
-constexpr uint64_t failback_attempts_max = 3;
-bool failback_limit_reached(const Tree::Key& group, uint64_t wall_ms);
+uint64_t failover_period_ms(const Tree::Key& group);
 bool in_failback_window(const Tree& tree, const std::string& path, uint64_t wall_ms);
 // Returns a warning if the group has only one end of a failback window.
 std::string failback_window_warning(const std::string& group, const Tree::Key& key);
 
-bool left_on(const FailoverHost& host, const std::string& resource, NodeId node);
 // Returns another node on which the resource failed to stop, if there is such a node.
 NodeId left_elsewhere(const FailoverHost& host, const std::string& resource);
 

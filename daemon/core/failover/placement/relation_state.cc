@@ -1,35 +1,14 @@
 #include "core/failover/placement/relation_state.h"
 
 #include <algorithm>
-#include <set>
 
-#include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/policy.h"
-#include "model/codes/codes.h"
 #include "model/relations/parallel.h"
 #include "model/state/group_state.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core::failover {
-namespace {
-
-// Concerns the move that is under way, or else the last change of owner.
-bool moves_after_failure(const Tree& tree, const GroupFacts& group) {
-  const Tree::Key& key = tree.key(group_path(group.name));
-  return key.get(group::OwnerCauseGeneration) == group.generation + (group.moving() ? 1 : 0) &&
-         key.get(group::OwnerCause) != owner_cause::planned;
-}
-
-}  // namespace
-
-bool should_run(const Tree& tree, const std::string& group) {
-  const GroupFacts facts = read_group(tree, group);
-  return !facts.failed && std::ranges::any_of(tree.resources_of(group), [&](const std::string& name) {
-    return tree.number(resource_path(name), resource::PersistentState, facts.persistent ? 1 : 0) != 0;
-  });
-}
-
 bool cannot_be_stopped(const Tree& tree, const std::string& group, NodeSet members) {
   const GroupFacts facts = read_group(tree, group);
   const auto resources = tree.resources_of(group);
@@ -44,7 +23,7 @@ NodeId RelationState::destination(const std::string& group) const {
 }
 
 bool RelationState::occupies(const std::string& group, NodeId node) const {
-  return destination(group) == node && should_run(tree_, group);
+  return destination(group) == node && takes_room(tree_, group, members_);
 }
 
 // Unlike runs_as_wanted(), this stays true while an administrator adds or starts another resource.
@@ -165,26 +144,6 @@ std::string RelationState::unwanted_neighbour(const std::string& group) const {
   const NodeId node = destination(group);
   const auto found = std::ranges::find_if(avoided, [&](const auto& other) { return occupies(other, node); });
   return found == avoided.end() || !members_.contains(node) ? "" : *found;
-}
-
-std::string lasting_stop_cause(const Tree& tree, const std::string& group, NodeSet members) {
-  if (!has_relations(tree.key(group_path(group)))) return {};
-  constexpr uint64_t after_all_vetoes = UINT64_MAX - 1;
-  const PlacementSnapshot snapshot(tree, members, after_all_vetoes, {});
-  RelationState state(tree, snapshot.relations(), members, after_all_vetoes);
-  std::set<std::string> seen{group};
-  for (std::vector<std::string> open{group}; !open.empty();) {
-    const GroupFacts facts = read_group(tree, open.back());
-    open.pop_back();
-    if (facts.name != group && !should_run(tree, facts.name)) return state.stop_cause(group);
-    if (state.stop_cause(facts.name).empty()) continue;
-    if (!snapshot.relation_fitness(facts.name, facts.owner).ok() &&
-        place(snapshot.joint_question(facts.name, PlacementCause::manual, {})).chosen.is_none())
-      return state.stop_cause(group);
-    for (const auto& other : tree.get(group_path(facts.name), group::Requires))
-      if (!is_parallel(tree, other) && seen.insert(other).second) open.push_back(other);
-  }
-  return {};
 }
 
 }  // namespace holdfast::core::failover

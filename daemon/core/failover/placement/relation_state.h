@@ -11,8 +11,6 @@
 
 namespace holdfast::core::failover {
 
-// True if the group has resources that should run, and has not failed.
-bool should_run(const Tree& tree, const std::string& group);
 // True if the group may still run, and the cluster cannot stop it: in maintenance, or after a failed stop.
 bool cannot_be_stopped(const Tree& tree, const std::string& group, NodeSet members);
 
@@ -48,8 +46,5 @@ class RelationState {
   uint64_t wall_ms_;
   std::map<std::string, std::string> stop_causes_, outages_;  // by group
 };
-
-// Returns the stop cause of a group if it lasts until an administrator acts or a node returns.
-std::string lasting_stop_cause(const Tree& tree, const std::string& group, NodeSet members);
 
 }  // namespace holdfast::core::failover

@@ -4,7 +4,7 @@
 // PersistentState, are copied only at creation, so that an administrator can stop a single instance.
 #include <utility>
 
-#include "core/failover/scheduler/group_scheduler.h"
+#include "core/failover/scheduler/rules.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "model/relations/parallel.h"
@@ -14,12 +14,8 @@
 #include "model/state/left.h"
 #include "model/state/supervised.h"
 
-namespace holdfast::core {
+namespace holdfast::core::rules {
 namespace {
-
-constexpr const char* all_instances = "/instances";  // An entry of busy_ that no group can have.
-constexpr int batch_changes_max = 4096;
-constexpr size_t batch_bytes_max = 256 * 1024;
 
 class InstanceCopy {
  public:
@@ -108,86 +104,47 @@ NodeSet wanted_instances(const Tree& tree, const std::string& group) {
                                                                   : NodeSet();
 }
 
-// Serializes the edit with all commands that create, delete, start or stop the definition.
-void count_change(const Tree& tree, Edit& edit, const NumberField& counter) {
-  if (const Value* value = tree.find_value("cluster", counter))
-    edit.require_equal("cluster", counter, *value);
-  else
-    edit.require_unset("cluster", counter);
-  edit.set("cluster", counter, tree.get("cluster", counter) + 1);
+bool propose_in_batch(Subject& s, Decision::Batch batch) {
+  s.decision.batch = batch;
+  return s.propose({});
 }
 
 }  // namespace
 
-void GroupScheduler::update_instances(const failover::GroupFacts& group, const Resources& resources) {
-  const Tree& tree = host_.database();
-  Edit edit;
-  for (const NodeId node : wanted_instances(tree, group.name))
-    InstanceCopy(tree, node, &edit).copy_group(group.name, resources);
+bool update_instances(Subject& s) {
+  if (!s.now.relations().contains(s.group.name) || !failover::is_parallel(s.tree, s.group.name)) return false;
+  for (const NodeId node : wanted_instances(s.tree, s.group.name))
+    InstanceCopy(s.tree, node, &s.edit).copy_group(s.group.name, s.resources);
   // The instances have taken over the former claims.
-  for (const auto& name : resources)
-    if (tree.find_value(resource_path(name), resource::FormerClaims) != nullptr)
-      edit.unset(resource_path(name), resource::FormerClaims);
-  if (edit.empty()) return;
-  if (const Status legal = tree.check(edit.done()); !legal) {
-    dirty_groups_.add(group.name);
-    return remark(group, "the instances cannot be updated: " + legal.error().message);
+  for (const auto& name : s.resources)
+    if (s.tree.find_value(resource_path(name), resource::FormerClaims) != nullptr)
+      s.edit.unset(resource_path(name), resource::FormerClaims);
+  if (s.edit.empty()) return true;
+  if (const Status legal = s.tree.check(s.edit.done()); !legal) {
+    s.edit = Edit();
+    return s.remark("the instances cannot be updated: " + legal.error().message);
   }
-  if (tree.find_value(group_path(group.name), group::Reason) != nullptr)
-    edit.unset(group_path(group.name), group::Reason);
-  collect_instance_changes(&instance_updates_, group.name, edit);
+  s.drop({group::Reason});
+  return propose_in_batch(s, Decision::Batch::instance_updates);
 }
 
-// Returns true if the instance is no longer wanted.
-bool GroupScheduler::retires_instance(const failover::GroupFacts& instance, const Resources& resources) {
-  const Tree& tree = host_.database();
-  const std::string path = group_path(instance.name);
-  if (wanted_instances(tree, tree.get(path, group::InstanceOf)).contains(instance.owner)) return false;
-  Edit edit;
-  edit.require_key(path).require_unchanged(path, Sequence{tree.key(path).newest_below});
+bool retire_instance(Subject& s) {
+  if (s.links.definition.empty() ||
+      wanted_instances(s.tree, s.key.get(group::InstanceOf)).contains(s.group.owner))
+    return false;
+  s.edit.require_unchanged(s.path, Sequence{s.key.newest_below});
+  if (!s.key.get(group::Retired)) {
+    s.edit.set(s.path, group::Retired, true);
+    return propose_in_batch(s, Decision::Batch::instance_updates);
+  }
   const auto may_run = [&](const std::string& name) {
-    const ResourceState state = resource_state(tree, name, host_.members());
+    const ResourceState state = resource_state(s.tree, name, s.now.members);
     return (state != ResourceState::offline && state != ResourceState::failed) ||
-           !failover::read_left(tree, name).empty();
+           !failover::read_left(s.tree, name).empty();
   };
-  if (!tree.get(path, group::Retired)) {
-    collect_instance_changes(&instance_updates_, instance.name, edit.set(path, group::Retired, true));
-  } else if (std::ranges::none_of(resources, may_run)) {
-    failover::remove_instance(tree, instance.name, &edit);
-    collect_instance_changes(&instance_deletions_, instance.name, edit);
-  }
-  return true;
+  if (std::ranges::any_of(s.resources, may_run)) return true;
+  failover::remove_instance(s.tree, s.group.name, &s.edit);
+  return propose_in_batch(s, Decision::Batch::instance_deletions);
 }
 
-// The group stays dirty until it needs no more changes, so a change that does not fit now follows later.
-void GroupScheduler::collect_instance_changes(Transaction* batch, const std::string& group,
-                                              const Edit& edit) {
-  dirty_groups_.add(group);
-  if (batch->changes().empty() || (batch->changes_size() + edit.done().changes_size() <= batch_changes_max &&
-                                   batch->ByteSizeLong() + edit.done().ByteSizeLong() <= batch_bytes_max))
-    batch->MergeFrom(edit.done());
-}
-
-// One update serves all groups, because only one of several concurrent increments of Structure is committed.
-void GroupScheduler::propose_instance_changes() {
-  const Transaction updates = std::exchange(instance_updates_, {});
-  const Transaction deletions = std::exchange(instance_deletions_, {});
-  const bool deletes = updates.changes().empty();
-  if ((deletes && deletions.changes().empty()) || busy_.contains(all_instances)) return;
-  const Tree& tree = host_.database();
-  Edit counters;
-  count_change(tree, counters, cluster::Structure);
-  // The history omits counted updates. It needs the deletions to take back earlier commands.
-  if (!deletes) count_change(tree, counters, cluster::InstanceUpdates);
-  Transaction transaction = deletes ? deletions : updates;
-  transaction.MergeFrom(counters.done());
-  busy_.insert(all_instances);
-  host_.propose(transaction, fmt::format("{} instances of parallel groups", deletes ? "delete" : "update"),
-                [this](const Status& status) {
-                  busy_.erase(all_instances);
-                  // A full database must not cause a loop. Its next change causes another attempt.
-                  if (status || status.error().code != ErrorCode::full) wake_at_ = Instant{1};
-                });
-}
-
-}  // namespace holdfast::core
+}  // namespace holdfast::core::rules

@@ -203,12 +203,12 @@ TEST_F(Case, FailedResourceIsRestartedThenFailsOverThenTheGroupFails) {
       soon))
       << c.text();
   EXPECT_NE(c.tip().text("groups/g1", "Reason").find("failed 4 times"), std::string::npos) << c.text();
-  // FailoverThreshold is 1, so the failure on the second node is final. The other resources go offline.
+  // FailoverThreshold is 1, so the failure on the second node is final. The other resources stay online.
   ASSERT_TRUE(c.run_until([&] { return c.tip().number("groups/g1", "Failed") == 1; }, Duration::seconds(10)))
       << c.text();
-  ASSERT_TRUE(c.run_until([&] { return resource_state(c.tip(), "disk1") == ResourceState::offline; }, soon));
   EXPECT_EQ(derive_group_state(c.tip(), "g1"), GroupState::failed);
   c.run(Duration::seconds(10));
+  EXPECT_EQ(resource_state(c.tip(), "disk1"), ResourceState::online);
   EXPECT_EQ(c.tip().number("groups/g1", "Failed"), 1U);
   c.behaviours["app1"].online_fails = false;
   c.wall_ms_at_0 -= 86'400'000;  // the clocks were a day ahead

@@ -197,7 +197,7 @@ void FakeCluster::restart(int id) {
   after(Duration::milliseconds(50), [this, id, &n, life = n.life] {
     if (n.life != life) return;
     start(id);
-    n.manager->on_left_swept({n.all_left()});
+    n.manager->on_left_swept({n.all_left()}, now);
   });
 }
 
@@ -205,7 +205,7 @@ void FakeCluster::restart(int id) {
 void FakeCluster::sweep(FakeNode& n) {
   const size_t before = n.left.size();
   std::erase_if(n.left, [&](const auto& item) { return !behaviours[item.first].outlives_monitor; });
-  if (n.manager && n.left.size() != before) n.manager->on_left_swept({n.all_left()});
+  if (n.manager && n.left.size() != before) n.manager->on_left_swept({n.all_left()}, now);
   if (!n.left.empty()) after(Duration::seconds(1), [this, &n] { sweep(n); });
 }
 
@@ -213,7 +213,7 @@ void FakeCluster::sweep_at_last(FakeNode& n, const std::string& monitor) {
   after(Duration::seconds(1), [this, &n, monitor] {
     if (sweeps_fail) return sweep_at_last(n, monitor);
     sweep(n);
-    if (n.manager) n.manager->on_left_swept({n.all_left(), monitor});
+    if (n.manager) n.manager->on_left_swept({n.all_left(), monitor}, now);
     start_monitor(n, monitor, Duration::milliseconds(20));
   });
 }

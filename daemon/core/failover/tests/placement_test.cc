@@ -200,9 +200,14 @@ TEST(PlacementSnapshot, ReadsTheDatabase) {
        "created owner=n1\nn1 groups=1\nn2\nn3 groups=1\n"},
       {"groups/a:Owner=1 groups/a:PersistentState=1 groups/a:Failed=1", "created\nn1\nn2\nn3\n"},
       {"groups/g:AntiAffinityClassNames=x,y, groups/g:Owner=1 groups/a:Owner=2 "
-       "groups/a:AntiAffinityClassNames=y, "
-       "groups/b:Owner=3 groups/b:AntiAffinityClassNames=z,",
+       "groups/a:AntiAffinityClassNames=y, resources/a:Group=a resources/a:PersistentState=1 "
+       "groups/b:Owner=3 groups/b:AntiAffinityClassNames=z, resources/b:Group=b "
+       "resources/b:PersistentState=1",
        "created owner=n1\nn1\nn2 neighbour\nn3\n"},
+      // An offline group takes no room.
+      {"groups/g:AntiAffinityClassNames=y, groups/a:Owner=2 groups/a:AntiAffinityClassNames=y, "
+       "resources/a:Group=a",
+       "created\nn1\nn2\nn3\n"},
       // The worst unexpired feedback counts.
       {"resources/r/Feedback/1:Score=20 resources/r/Feedback/1:Text=lags resources/r/Feedback/2:Veto=1 "
        "resources/r/Feedback/3:Score=10 resources/r/Feedback/3:Until=1000",
@@ -229,10 +234,15 @@ TEST(PlacementSnapshot, ReadsTheDatabase) {
     tree.apply(edit.done(), Sequence{1});
     const PlacementSnapshot placement_snapshot(tree, NodeSet(0b111), 1000, {});
     const auto resources = failover::resources_in(failover::index_groups(tree), "g");
-    const auto question = placement_snapshot.question("g", resources, PlacementCause::created, {});
+    const auto question = placement_snapshot.question("g", resources, PlacementCause::created, {}, {});
     EXPECT_EQ(to_text(question), row.question) << row.setup;
     for (const auto& node : question.nodes)
-      EXPECT_EQ(placement_snapshot.fitness(node.id, resources).text(), node.fitness.text()) << row.setup;
+      EXPECT_EQ(placement_snapshot
+                    .question("g", resources, PlacementCause::created, {}, {.only = node.id, .follower = {}})
+                    .nodes.at(0)
+                    .fitness.text(),
+                node.fitness.text())
+          << row.setup;
   }
 }
 
@@ -248,13 +258,13 @@ TEST(PlacementSnapshot, CountsWhatIsDecided) {
   });
   std::string spread;
   for (const char* group : {"a", "b", "c"}) {
-    const auto placement = place(placement_snapshot.question(group, {}, PlacementCause::created, {}));
+    const auto placement = place(placement_snapshot.question(group, {}, PlacementCause::created, {}, {}));
     placement_snapshot.decided(group, placement.chosen);
     spread += std::to_string(placement.chosen.value);
   }
   EXPECT_EQ(spread, "121");
-  EXPECT_EQ(to_text(placement_snapshot.question("c", {}, PlacementCause::manual, NodeSet::of(NodeId{1}))),
-            "manual\nn1 has-it groups=1 cpu=1\nn2 groups=1 cpu=2\n");
+  EXPECT_EQ(to_text(placement_snapshot.question("c", {}, PlacementCause::manual, NodeSet::of(NodeId{1}), {})),
+            "manual\nn1 has-it=\"was tried before\" groups=1 cpu=1\nn2 groups=1 cpu=2\n");
 }
 
 TEST(Facts, NoNumberIsMoreThanNever) {

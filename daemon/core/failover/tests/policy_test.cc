@@ -80,7 +80,7 @@ TEST_F(Policy, QuarantineBeginsAndEndsAsItIsSet) {
     const PlacementSnapshot placement_snapshot(c.tip(), NodeSet(7), c.nodes.at(second).wall_time_ms(), {});
     return static_cast<int>(
         place(placement_snapshot.question("g1", {"app1"}, PlacementCause::manual,
-                                          NodeSet::of(NodeId{static_cast<uint64_t>(second)})))
+                                          NodeSet::of(NodeId{static_cast<uint64_t>(second)}), {}))
             .chosen.value);
   };
   EXPECT_EQ(would_go_to(), third);

@@ -120,6 +120,21 @@ Remark fate_of_groups(Context& context, const std::string& node) {
   };
 }
 
+// Asks on a terminal before the command stops groups that it does not name. Returns an exit code if the user
+// declines. If the preview fails, the command itself reports the cause.
+int confirm_stopped_groups(Context& context, const api::Command& command) {
+  if (!context.interactive || context.yes || context.wait_seconds == 0) return exit_ok;
+  api::WhatIf supposed;
+  *supposed.add_commands() = command;
+  auto client = connect(context);
+  const auto preview =
+      client ? client->what_if(supposed, service_timeout) : Result<api::Forecast>(fail(client.error()));
+  if (!preview || preview->stopped().empty()) return exit_ok;
+  std::string names;
+  for (const auto& name : preview->stopped()) append_item(names, ", ", "'" + in_one_line(name) + "'");
+  return confirm(context, "This also stops the groups " + names);
+}
+
 int run(Context& context, api::Command command, const ChangeOptions& o, bool waits, const std::string& done,
         const Remark& where = {}) {
   auto properties = parse_properties(o.properties, o.unset);
@@ -134,6 +149,10 @@ int run(Context& context, api::Command command, const ChangeOptions& o, bool wai
   if (of_group || of_resource)
     warnings = time_unit_warnings(of_group ? core::Scope::group : core::Scope::resource, o.type, *properties);
   for (auto& p : *properties) *command.add_properties() = std::move(p);
+  if (is_in(command.verb(),
+            std::array{C::GROUP_SET, C::GROUP_ONLINE, C::GROUP_OFFLINE, C::GROUP_MOVE, C::GROUP_RESTART,
+                       C::RESOURCE_OFFLINE, C::RESOURCE_RESTART, C::NODE_PAUSE, C::NODE_STOP}))
+    if (const int no = confirm_stopped_groups(context, command)) return no;
   const int exit_code = run_command(context, std::move(command), waits, done, where);
   if (exit_code == exit_ok)
     for (const auto& warning : warnings) print_warning(context, warning);

@@ -16,7 +16,7 @@ namespace {
 TEST(EventKinds, AreThoseOfTheCore) {
   std::set<std::string> told = {"VALUE", "KEY_CREATED", "KEY_DELETED"};  // chosen by the change
   told.insert("CLIENTS");                                                // from daemon/service/tickle
-  const std::regex call(R"(\bevent\(\s*"([A-Z_]+)\")");
+  const std::regex call(R"((?:\bevent\(|\.event = \{|\bevents_\.push_back\(\s*\{)\s*"([A-Z_]+)\")");
   const std::filesystem::path core = HOLDFAST_SOURCE_DIR "/daemon/core";
   for (const auto& entry : std::filesystem::recursive_directory_iterator(core)) {
     if (entry.path().extension() != ".cc" || entry.path().string().find("test") != std::string::npos)

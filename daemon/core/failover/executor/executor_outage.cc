@@ -1,0 +1,79 @@
+// Waits out the loss of a disk that all nodes share, because no restart or move could help.
+#include <algorithm>
+
+#include "core/failover/executor/executor.h"
+#include "model/properties/bounds.h"
+#include "model/state/readiness.h"
+#include "model/state/storage_stack.h"
+#include "proto/published.h"
+
+namespace holdfast::core {
+namespace {
+
+// The state of the quorum changes without an update.
+constexpr Duration outage_recheck_after = Duration::seconds(1);
+
+Duration in_ms(uint64_t number) {
+  return Duration::milliseconds(static_cast<int64_t>(number));
+}
+
+}  // namespace
+
+bool Executor::is_outage_shared(const std::string& disk) const {
+  const Tree& tree = host_.database();
+  bool is_reached = false;
+  for (const NodeId node : host_.members() - NodeSet::of(host_.self()))
+    is_reached = is_reached || (may_own(tree, disk, node_name(tree, node)) &&
+                                !is_in(disk, tree.get(node_path(node), node::Unreachable)));
+  return host_.updates_stalled() || !is_reached;
+}
+
+// An outage begins when an online disk stops answering. Once another node reaches the disk again, this node
+// gets its ordinary UnreachableTolerance to do the same.
+void Executor::follow_disk_outage(const std::string& disk, Local& local, Instant now) {
+  Outage& outage = local.outage;
+  const bool is_online = local.machine.is<Machine::Online>();
+  if (is_online ? published_value(local.machine.published(), published_name::unreachable).empty()
+                : outage.since.is_never()) {
+    // The checks of the dependents may take a moment longer than the disk.
+    outage = {{},
+              std::min(outage.excused_until, now + proven_after),
+              std::min(outage.checks_excused_until, now + proven_after)};
+    return;
+  }
+  const Tree::Key& settings = host_.database().key(parameters_path(disk));
+  const bool has_own_limit = settings.find(physical_disk::UnreachableTolerance) != nullptr &&
+                             settings.find(physical_disk::SharedOutageTolerance) == nullptr;
+  if (outage.since.is_never()) outage.since = now;
+  if (is_outage_shared(disk))
+    outage.excused_until =
+        now + std::max(proven_after, in_ms(settings.get(physical_disk::UnreachableTolerance)));
+  const Instant limit = outage.since + in_ms(settings.get(physical_disk::SharedOutageTolerance));
+  outage.checks_excused_until =
+      is_online && !has_own_limit ? std::min(limit, outage.excused_until) : Instant();
+  if (local.machine.is<Machine::Exhausted>()) outage = {};
+}
+
+void Executor::follow_outages(const GroupRun& run, Instant now) {
+  for (const size_t i : run.graph.providers_first) {
+    const failover::ResourceFacts& resource = run.resources[i];
+    Local& local = *run.locals[i];
+    const bool was_waiting = local.awaits_storage;
+    // A stop must not hang in a write that waits for the disk.
+    if (!run.goals[i] || resource.type != physical_disk::type_name || !resource.other_half.empty())
+      local.outage = {};
+    else
+      follow_disk_outage(resource.name, local, now);
+    for (const size_t provider : run.goals[i] ? run.graph.providers[i] : std::vector<size_t>()) {
+      const Outage& below = run.locals[provider]->outage;
+      local.outage.excused_until = std::max(local.outage.excused_until, below.excused_until);
+      local.outage.checks_excused_until =
+          std::max(local.outage.checks_excused_until, below.checks_excused_until);
+    }
+    local.awaits_storage = now < local.outage.checks_excused_until;
+    if (local.awaits_storage != was_waiting) refresh(resource.name, local);
+    if (local.outage.is_open(now)) wake(now + outage_recheck_after);
+  }
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,264 @@
+#include "core/failover/placement/admission.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/text/shell_word.h"
+#include "core/failover/placement/placement_text.h"
+#include "core/failover/placement/policy.h"
+#include "core/failover/placement/relation_state.h"
+#include "model/properties/bounds.h"
+#include "model/relations/parallel.h"
+#include "model/state/group_state.h"
+#include "model/time/wall_time.h"
+
+namespace holdfast::core {
+namespace {
+
+using failover::GroupFacts;
+using enum MoveKind;
+
+bool is_kind(const Move& move, std::initializer_list<MoveKind> kinds) {
+  return is_in(move.kind, kinds);
+}
+
+Admission refusal(std::string text, std::string hint = {}) {
+  return {{}, std::move(text), std::move(hint)};
+}
+
+// Returns why the move must not stop this group of the unit. A move that the group can delay, but not
+// prevent, is `patient`.
+std::optional<Admission> refuses_stop(const Situation& now, const GroupFacts& group, bool is_patient) {
+  const std::string name = shell_word(group.name);
+  if (!group.repair.empty())
+    return refusal(fmt::format("group '{}' is under repair", group.name),
+                   fmt::format("Finish the repair, then run: holdfast group online {}", name));
+  if (group.stuck() && !is_patient)
+    return refusal(fmt::format("a resource of group '{}' failed to stop", group.name),
+                   fmt::format("Check it with: holdfast why group {}", name));
+  const auto resources = now.tree.resources_of(group.name);
+  if (group.maintenance && !failover::is_stopped(now.tree, resources, now.members))
+    return refusal(fmt::format("group '{}' is in maintenance", group.name),
+                   fmt::format("End the maintenance first: holdfast cluster maintenance --off{}",
+                               now.tree.get("cluster", cluster::Maintenance) ? "" : " group:" + name));
+  if (const std::string resource = running_in_maintenance(now.tree, resources); !resource.empty())
+    return refusal(fmt::format("resource '{}' is in maintenance and would have to stop", resource),
+                   fmt::format("End the maintenance first: holdfast cluster maintenance --off resource:{}",
+                               shell_word(resource)));
+  return std::nullopt;
+}
+
+// `moved` is the group whose owner the move changes first.
+std::optional<Admission> refused_by_unit(const Situation& now, const Move& move, const GroupFacts& moved) {
+  const bool loses_owner =
+      !now.members.contains(moved.owner) || now.tree.get(node_path(moved.owner), node::Stopping);
+  if (loses_owner || move.is_forced || is_kind(move, {takeover, underway})) return std::nullopt;
+  const bool for_follower = moved.name != move.group;
+  if (move.kind != command)
+    if (auto refused = refuses_stop(now, moved, !for_follower && is_kind(move, {drain, failure, go_back})))
+      return refused;
+  // A follower never blocks the failover of its leader.
+  if (!for_follower && !is_kind(move, {drain, command, separation, failback})) return std::nullopt;
+  for (const auto& follower : now.relations().of(moved.name).followers) {
+    const GroupFacts facts = failover::read_group(now.tree, follower);
+    auto refused = refuses_stop(now, facts, move.kind == drain || follower == move.group);
+    if (!refused || facts.owner != moved.owner) continue;
+    refused->text = fmt::format("group '{}' must move too (SameNodeAs), but {}", follower, refused->text);
+    return refused;
+  }
+  return std::nullopt;
+}
+
+// Returns why the follower has no right to move its leader, or an empty string.
+std::string follower_problem(const Situation& now, const Move& move, const GroupFacts& leader) {
+  if (leader.maintenance || leader.moving() || leader.released() ||
+      (move.kind != follower_room && leader.owner != failover::read_group(now.tree, move.group).owner))
+    return fmt::format("group '{}' cannot move now (SameNodeAs)", leader.name);
+  if (failover::has_run(now.tree, move.group)) return {};
+  const auto is_disturbed = [&](const std::string& name) {
+    return name != move.group && failover::takes_room(now.tree, name, now.members);
+  };
+  if (!is_disturbed(leader.name) &&
+      std::ranges::none_of(now.relations().of(leader.name).followers, is_disturbed))
+    return {};
+  return fmt::format("group '{}' has never been online, so it does not move group '{}' (SameNodeAs)",
+                     move.group, leader.name);
+}
+
+// FailoverThreshold concerns only the failures and the health of the group itself.
+std::string threshold_problem(const Situation& now, const Move& move) {
+  const Tree::Key& key = now.tree.key(group_path(move.group));
+  uint64_t threshold = key.get(group::FailoverThreshold);
+  if (move.kind == connectivity && threshold == 0) return "FailoverThreshold is 0";
+  if (move.kind == failure && threshold == infinite)
+    threshold = static_cast<uint64_t>(std::max(2, node_ids(now.tree).size()) - 1);
+  const uint64_t count = recent_failovers(key, now.wall_ms);
+  if (!is_kind(move, {failure, retry}) || count < threshold) return {};
+  return fmt::format("the group failed over {} times within FailoverPeriod (FailoverThreshold {})", count,
+                     threshold);
+}
+
+PlacementCause cause_of(const Situation& now, const Move& move, const GroupFacts& group) {
+  if (move.kind == takeover && !group.last_owner().is_none() && !failover::awaits_cold_start(now.tree, group))
+    return PlacementCause::node_failure;
+  if (is_kind(move, {takeover, start})) return PlacementCause::created;
+  if (is_kind(move, {failure, retry})) return PlacementCause::resource_failure;
+  if (is_kind(move, {drain, go_back})) return PlacementCause::drain;
+  if (is_kind(move, {relation, follower_room, separation})) return PlacementCause::relation;
+  return move.kind == connectivity ? PlacementCause::connectivity : PlacementCause::manual;
+}
+
+// Returns why a node that can take the group is not worth an optional move, or an empty string.
+std::string drawback(const Situation& now, const Move& move, const CandidateNode& node, Duration* recheck) {
+  const bool is_ready = node.out_of_reach.empty() && node.connectivity == 0;
+  if (move.kind == retry) return is_ready ? "" : node.penalty_text();
+  if (move.kind == follower_room) return is_ready && node.stops_group.empty() ? "" : node.penalty_text();
+  if (node.penalties() != 0) return node.penalty_text();
+  const auto delay = static_cast<int64_t>(now.tree.get(group_path(move.group), group::FailbackDelay));
+  const Duration settled = std::max(failback_settled_after, Duration::seconds(delay));
+  if (const auto up = now.available_for.find(node.id);
+      up != now.available_for.end() && up->second < settled) {
+    *recheck = std::min(*recheck, settled - up->second);
+    return fmt::format("has not been healthy for {} s (FailbackDelay, at least a minute)",
+                       settled.ms() / 1000);
+  }
+  return now.unsound.contains(node.id) ? "misses a network or the quorum disk" : "";
+}
+
+// The scheduler would undo these moves of an administrator.
+std::optional<Admission> refused_destination(const Situation& now, const Move& move,
+                                             const CandidateNode& node, bool enforced) {
+  const failover::GroupLinks& links = now.relations().of(move.group);
+  if (node.fitness.unfit == Unfit::not_with)
+    return refusal(
+        fmt::format("node '{}' {}", node.name, node.fitness.text()),
+        fmt::format("Move both groups with: holdfast group move {} {}", shell_word(links.leader), node.name));
+  if (move.is_forced || !node.fitness.ok()) return std::nullopt;
+  if (const std::string follower = now.snapshot().stranded_follower(move.group, node.id); !follower.empty())
+    return refusal(fmt::format("group '{}' must move too (SameNodeAs), but cannot run on node '{}'", follower,
+                               node.name),
+                   fmt::format("Name another node, or run: holdfast group offline {}", shell_word(follower)));
+  if (const std::string other = now.snapshot().first_on(links.avoids, node.id); !other.empty())
+    return refusal(
+        fmt::format("node '{}' runs group '{}' (PreferApartFrom), so the group would move away again",
+                    node.name, other),
+        fmt::format("Name another node, or move group '{}' instead", other));
+  if (node.can_take(enforced)) return std::nullopt;
+  return refusal(fmt::format("node '{}' runs a group of the same anti-affinity class, and "
+                             "ClusterEnforcedAntiAffinity keeps them apart",
+                             node.name),
+                 "Name another node, or use --force");
+}
+
+Admission choose_node(const Situation& now, const Move& move, const GroupFacts& moved) {
+  const bool for_follower = moved.name != move.group;
+  const bool returns =
+      !move.to.is_none() && move.to == moved.return_to && moved.move_failed_on.contains(moved.owner);
+  // A paused node takes back a group that it ran, and the followers of its groups.
+  const PlacementSnapshot::Options options{.only = move.to,
+                                           .despite_pause = (move.kind == go_back && !move.to.is_none()) ||
+                                                            (move.kind == underway && returns) ||
+                                                            !now.relations().of(moved.name).leader.empty(),
+                                           .ignores_yielding = move.kind == failback,
+                                           .follower = for_follower ? move.group : ""};
+  PlacementQuestion question = now.snapshot().question(moved.name, now.tree.resources_of(moved.name),
+                                                       cause_of(now, move, moved), move.excluded, options);
+  if (question.nodes.empty()) return refusal("the node is not configured");
+  if (move.kind == underway || move.is_forced) question.enforced = false;
+  if (move.kind == command && !move.to.is_none())
+    if (auto refused = refused_destination(now, move, question.nodes.front(), question.enforced))
+      return *refused;
+
+  std::optional<Duration> ask_again_after;
+  const NodeSet failed_on = is_kind(move, {follower_room, separation})
+                                ? failover::recent_failures(now.tree, moved.name, now.wall_ms)
+                                : NodeSet();
+  for (auto& node : question.nodes) {
+    if (!node.fitness.ok() || !is_kind(move, {retry, follower_room, separation, failback})) continue;
+    Duration recheck = ask_again_after.value_or(failback_recheck_after);
+    if (failed_on.contains(node.id))
+      node.fitness = {Unfit::failed_before, {}};
+    else if (std::string text = drawback(now, move, node, &recheck); !text.empty())
+      node.fitness = {Unfit::unsuitable, std::move(text)};
+    if (!node.fitness.ok()) ask_again_after = recheck;
+  }
+  const Placement placement = place(question);
+  const Placement::Verdict& first = placement.verdicts.front();
+  const bool is_given = !move.to.is_none();
+  return {.to = placement.chosen,
+          .text = is_given ? fmt::format("node '{}' {}", first.name, first.why) : placement.text(),
+          .question = is_given || placement.chosen.is_none() ? "" : to_text(question),
+          .moves_leader = for_follower,
+          .ask_again_after = ask_again_after};
+}
+
+}  // namespace
+
+Admission admit(const Situation& now, const Move& move) {
+  const bool takes_unit = is_kind(move, {failure, go_back, retry, connectivity, follower_room});
+  const GroupFacts moved =
+      failover::read_group(now.tree, takes_unit ? now.relations().placed_with(move.group) : move.group);
+  if (std::string problem = threshold_problem(now, move); !problem.empty())
+    return refusal(std::move(problem));
+  if (moved.name != move.group)
+    if (std::string problem = follower_problem(now, move, moved); !problem.empty())
+      return refusal(std::move(problem));
+  if (auto refused = refused_by_unit(now, move, moved)) return *refused;
+  return choose_node(now, move, moved);
+}
+
+NodeSet nodes_ready_for(const Situation& now, const std::string& group) {
+  const PlacementQuestion question = now.snapshot().joint_question(group, PlacementCause::manual, {});
+  NodeSet nodes;
+  for (const auto& node : question.nodes)
+    if (node.can_take(question.enforced) && node.out_of_reach.empty() && node.connectivity == 0)
+      nodes.add(node.id);
+  return nodes;
+}
+
+uint64_t recent_failovers(const Tree::Key& group, uint64_t wall_ms) {
+  return within_span(group.get(group::FailoverSince), failover::failover_period_ms(group), wall_ms)
+             ? group.get(group::FailoverCount)
+             : 0;
+}
+
+std::string start_ban(const ClusterContext& now, const GroupFacts& group,
+                      const std::vector<std::string>& resources) {
+  if (!failover::is_stopped(now.tree, resources, now.members)) return {};
+  if (const Fitness own = failover::permission_to_start(now.tree, resources, group.owner, now.wall_ms);
+      !own.ok())
+    return own.text();
+  const std::string classmate = failover::enforced_classmate(now.tree, group, [&](const std::string& other) {
+    return !failover::is_stopped(now.tree, now.tree.resources_of(other), now.members);
+  });
+  if (classmate.empty() || !failover::should_run(now.tree, group.name)) return {};
+  return fmt::format("runs group '{}' of the same anti-affinity class", classmate);
+}
+
+std::string lasting_stop_cause(const Tree& tree, const std::string& group, NodeSet members) {
+  const Tree::Key& key = tree.key(group_path(group));
+  if (!failover::has_relations(key) && key.find(group::AntiAffinityClassNames) == nullptr) return {};
+  constexpr uint64_t after_all_vetoes = UINT64_MAX - 1;
+  const Situation now({tree, members, after_all_vetoes});
+  failover::RelationState state(tree, now.relations(), members, after_all_vetoes);
+  std::set<std::string> seen{group};
+  for (std::vector<std::string> open{group}; !open.empty();) {
+    const GroupFacts facts = failover::read_group(tree, open.back());
+    open.pop_back();
+    if (facts.name != group && !failover::should_run(tree, facts.name)) return state.stop_cause(group);
+    if (!members.contains(facts.owner) || facts.moving()) continue;
+    std::string ban = now.snapshot().relation_fitness(facts.name, facts.owner).text();
+    if (ban.empty()) ban = start_ban(now, facts, tree.resources_of(facts.name));
+    if (!ban.empty() && !admit(now, {relation, facts.name, NodeSet::of(facts.owner)}) &&
+        (now.relations().of(facts.name).leader.empty() || !admit(now, {follower_room, facts.name}))) {
+      const std::string& cause = state.stop_cause(group);
+      return cause.empty() ? fmt::format("node '{}' {}", node_name(tree, facts.owner), ban) : cause;
+    }
+    if (state.stop_cause(facts.name).empty()) continue;
+    for (const auto& other : tree.get(group_path(facts.name), group::Requires))
+      if (!failover::is_parallel(tree, other) && seen.insert(other).second) open.push_back(other);
+  }
+  return {};
+}
+
+}  // namespace holdfast::core

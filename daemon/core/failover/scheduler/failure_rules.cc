@@ -1,0 +1,255 @@
+// The rules for a group that has failed, or whose owner is unhealthy. See model/state/retries.h.
+#include <algorithm>
+
+#include "base/text/shell_word.h"
+#include "core/failover/scheduler/rules.h"
+#include "model/codes/codes.h"
+#include "model/properties/bounds.h"
+#include "model/state/group_state.h"
+#include "model/state/retries.h"
+#include "model/state/storage_stack.h"
+#include "model/state/supervised.h"
+#include "model/time/wall_time.h"
+
+namespace holdfast::core::rules {
+namespace {
+
+NodeSet nodes_in(const Subject& s, const NumberField& field) {
+  return NodeSet(s.key.get(field));
+}
+
+void set_nodes(Subject& s, const NumberField& field, NodeSet nodes) {
+  if (nodes != nodes_in(s, field)) s.edit.set(s.path, field, nodes.bits());
+}
+
+// Keeps optional moves from returning a related group to its present node.
+void record_departure(Subject& s) {
+  s.set_owner_cause(owner_cause::resource);
+  const std::string& leader = s.now.relations().placed_with(s.group.name);
+  if (!s.now.relations().contains(leader)) return;
+  const NodeSet nodes = failover::recent_failures(s.tree, leader, s.now.wall_ms) | NodeSet::of(s.group.owner);
+  s.edit.set(group_path(leader), group::FailedOn, nodes.bits())
+      .set(group_path(leader), group::FailedOnSince, s.now.wall_ms);
+}
+
+bool fail_over(Subject& s, const Admission& admission, const std::string& reason) {
+  const uint64_t count = recent_failovers(s.key, s.now.wall_ms);
+  s.edit.set(s.path, group::FailoverCount, count + 1);
+  if (count == 0) s.edit.set(s.path, group::FailoverSince, s.now.wall_ms);
+  record_departure(s);
+  return s.start_move(admission, reason);
+}
+
+// True if a move of the unit would interrupt more than storage, virtual IPs and names.
+bool unit_still_serves(const Subject& s) {
+  const std::string& leader = s.now.relations().placed_with(s.group.name);
+  const auto serves = [&](const std::string& group) {
+    return std::ranges::any_of(s.tree.resources_of(group), [&](const std::string& name) {
+      const std::string type = s.tree.get(resource_path(name), resource::Type);
+      return resource_state(s.tree, name, s.now.members) == ResourceState::online &&
+             !failover::is_storage(type) && type != ip_address::type_name && type != network_name::type_name;
+    });
+  };
+  return serves(leader) || std::ranges::any_of(s.now.relations().of(leader).followers, serves);
+}
+
+// The members that lack the storage or the network of the group.
+NodeSet members_not_ready(const Subject& s) {
+  NodeSet nodes;
+  for (const NodeId node : s.now.members) {
+    const auto missing = s.tree.get(node_path(node), node::Unreachable);
+    if (std::ranges::find_first_of(missing, s.resources) != missing.end() ||
+        s.now.snapshot().connectivity(s.group.name, node).severity != 0)
+      nodes.add(node);
+  }
+  return nodes;
+}
+
+// Notes the nodes whose return will cause a retry. A failure on a node that lacks something is not held
+// against that node, but only once between two timed retries, because its path may be flapping.
+void await_nodes(Subject& s, NodeSet awaited, NodeSet tried) {
+  const NodeSet not_ready = members_not_ready(s);
+  const NodeSet unavailable =
+      node_ids(s.tree) - nodes_ready_for(s.now, s.group.name) - NodeSet::of(s.group.owner);
+  const NodeSet excused = unit_still_serves(s) ? not_ready : not_ready | unavailable;
+  set_nodes(s, group::RetryAwaits, awaited | not_ready | unavailable);
+  set_nodes(s, group::TriedOn, tried - (excused - nodes_in(s, group::RetriedOn)));
+}
+
+// Returns the pause before the next timed retry, or nothing if only an administrator may retry the group.
+std::optional<Duration> next_pause(const Subject& s) {
+  std::optional<Duration> shortest;
+  for (const auto& name : s.resources) {
+    const auto facts = failover::read_resource(s.tree, name);
+    const bool has_failed = is_in(name, s.group.failed_resources);
+    if (has_failed && facts.retry_period_ms == infinite) return std::nullopt;
+    if (!has_failed && !facts.retry_period_ms && !s.group.failed_resources.empty()) continue;
+    if (const auto pause = failover::retry_pause(facts, s.key.get(group::Retries)))
+      shortest = std::min(shortest.value_or(*pause), *pause);
+  }
+  return shortest;
+}
+
+// Returns why no automatic retry may happen, or an empty string.
+std::string retry_ban(const Subject& s) {
+  if (s.group.stuck()) return "a resource failed to stop";
+  if (!s.group.repair.empty()) return "the group is under repair";
+  for (const auto& name : s.resources)
+    if (s.tree.get(resource_path(name), resource::Maintenance))
+      return fmt::format("resource '{}' is in maintenance", name);
+  return next_pause(s) ? "" : "RetryPeriodOnFailure or RestartAction forbids it";
+}
+
+bool retry_in_place(Subject& s, const std::string& why) {
+  s.drop({group::Failed, group::FailedSince});
+  s.edit.set(s.path, group::Reason, "tried again" + why);
+  return s.propose(fmt::format("group '{}' is tried again{}", s.group.name, why));
+}
+
+}  // namespace
+
+// None of these moves counts against FailoverThreshold. Each node is tried once, so the moves come to an end.
+bool return_failed_move(Subject& s) {
+  if (!s.group.failover_wanted() || s.group.return_to.is_none()) return false;
+  const auto leader = failover::read_group(s.tree, s.now.relations().placed_with(s.group.name));
+  if (leader.owner != s.group.owner || leader.moving()) return false;  // The group follows its leader.
+  const NodeSet tried = s.group.move_failed_on | leader.move_failed_on | NodeSet::of(s.group.owner);
+  Admission admission = s.admit(MoveKind::go_back, {}, s.group.return_to);
+  if (!admission || s.tree.get(node_path(admission.to), node::Draining))
+    if (Admission other = s.admit(MoveKind::go_back, tried)) admission = std::move(other);
+
+  const std::string failure =
+      fmt::format("could not start on '{}': {}", s.owner_name(), s.key.get(group::Reason));
+  const auto note_failure = [&](const std::string& path) {
+    s.edit.set(path, group::MoveFailedOn, tried.bits())
+        .set(path, group::MoveFailure, failure)
+        .set(path, group::MoveFailedAt, s.now.wall_ms);
+  };
+  s.rely_on(s.path, {group::FailoverRequested});
+  note_failure(s.path);
+  if (!admission) {  // The owner now applies the ordinary failure policy.
+    s.drop({group::ReturnTo, group::FailoverRequested});
+    return s.propose(fmt::format("group '{}' {}", s.group.name, failure));
+  }
+  if (admission.moves_leader) {
+    const std::string path = group_path(leader.name);
+    note_failure(path);
+    s.edit.set(path, group::ReturnTo, s.group.return_to.value)
+        .set(path, group::ReturnGeneration, leader.generation);
+  }
+  record_departure(s);
+  return s.start_move(admission, failure);
+}
+
+bool answer_failover_request(Subject& s) {
+  if (!s.group.failover_wanted()) return false;
+  std::vector<std::string> failed;
+  for (const auto& name : s.resources)
+    if (resource_state(s.tree, name) == ResourceState::failed && !failover::is_unproven(s.tree, name) &&
+        !failover::is_missing_half(s.tree, name))
+      failed.push_back(name);
+  // The failure of another resource says nothing about the nodes that were tried before.
+  const bool is_same_failure =
+      std::ranges::find_first_of(failed, s.key.get(group::FailedResources)) != failed.end();
+  const NodeSet here = NodeSet::of(s.group.owner),
+                tried = is_same_failure ? nodes_in(s, group::TriedOn) | here : here;
+  const Admission admission = s.admit(MoveKind::failure, s.key.get(group::Retries) == 0 ? here : tried);
+  const std::string cause = s.key.text(group::Reason, "a resource failed");
+  s.rely_on(s.path, {group::FailoverRequested});
+  s.edit.set(s.path, group::FailedResources, failed);
+  if (admission) {
+    set_nodes(s, group::TriedOn, tried);
+    return fail_over(s, admission, fmt::format("{} on '{}'; {}", cause, s.owner_name(), admission.text));
+  }
+  s.edit.unset(s.path, group::FailoverRequested)
+      .set(s.path, group::Failed, uint64_t{1})
+      .set(s.path, group::FailedSince, s.now.wall_ms)
+      .set(s.path, group::FailedResourcesOf, s.now.wall_ms)
+      .set(s.path, group::Reason,
+           fmt::format("failed on '{}': {}; {}", s.owner_name(), cause, admission.text));
+  await_nodes(s, nodes_in(s, group::RetryAwaits) - here, tried);
+  s.decision.event = {"GROUP_STATE", "", "Failed", cause + "; " + admission.text};
+  return s.propose(fmt::format("group '{}' has failed: {}; {}", s.group.name, cause, admission.text));
+}
+
+// These moves are not counted against FailoverThreshold, because the nodes damp their reports.
+bool leave_poor_connectivity(Subject& s) {
+  if (s.owner_key.find(node::ConnectivityProblems) == nullptr || !s.links.leader.empty() ||
+      s.owner_leaves() || (s.group.failed && !retry_ban(s).empty()))
+    return false;
+  std::vector<std::string> unit{s.group.name};
+  unit.insert(unit.end(), s.links.followers.begin(), s.links.followers.end());
+  for (const auto& name : unit) {
+    const GroupConnectivity here = s.now.snapshot().own_connectivity(name, s.group.owner);
+    if (here.current_severity == 0 ||
+        !failover::wanted_online(s.tree, failover::read_group(s.tree, name), s.tree.resources_of(name)))
+      continue;
+    const std::string why = fmt::format("node '{}' has poor connectivity ({})", s.owner_name(), here.why);
+    const Admission admission =
+        admit(s.now, {MoveKind::connectivity, name, s.group.move_failed_on | NodeSet::of(s.group.owner)});
+    if (!admission) {
+      s.wait(fmt::format("{}; the group stays because {}", why, admission.text));
+      continue;
+    }
+    s.set_owner_cause(owner_cause::connectivity);
+    s.allow_failback(admission.to);
+    return s.start_move(admission, why + "; " + admission.text);
+  }
+  return false;
+}
+
+bool retry(Subject& s) {
+  if (!s.group.failed) return false;
+  const uint64_t since = s.key.get(group::FailedSince);
+  if (!s.is_wanted || since == 0 || s.owner_key.get(node::Stopping)) return true;
+  if (const std::string ban = retry_ban(s); !ban.empty()) {
+    s.wait(fmt::format("the group is not retried, because {}. Retry it with: holdfast group online {}", ban,
+                       shell_word(s.group.name)));
+    return true;
+  }
+  s.rely_on(s.path, {group::Generation, group::Failed, group::FailedSince, group::Repair});
+  const NodeSet here = NodeSet::of(s.group.owner), awaited = nodes_in(s, group::RetryAwaits);
+  const NodeSet tried = nodes_in(s, group::TriedOn);
+  if (((awaited & here) - members_not_ready(s)) == here)
+    return retry_in_place(s, fmt::format(": node '{}' is ready for the group again", s.owner_name()));
+  if (const Admission admission = s.admit(MoveKind::retry, (node_ids(s.tree) - awaited) | tried | here)) {
+    set_nodes(s, group::RetriedOn, nodes_in(s, group::RetriedOn) | NodeSet::of(admission.to));
+    return fail_over(s, admission,
+                     fmt::format("the group has failed on '{}', and is tried on node '{}'", s.owner_name(),
+                                 node_name(s.tree, admission.to)));
+  }
+  const auto pause_ms = static_cast<uint64_t>(next_pause(s).value_or(Duration()).ms());
+  if (!within_span(since, pause_ms, s.now.wall_ms)) {
+    // If this retry fails, the other nodes get their turn. A service that works is not moved in circles.
+    s.edit.set(s.path, group::Retries, s.key.get(group::Retries) + 1);
+    set_nodes(s, group::RetryAwaits, node_ids(s.tree));
+    s.drop({group::RetriedOn});
+    if (!unit_still_serves(s)) s.drop({group::TriedOn});
+    return retry_in_place(s, " after RetryPeriodOnFailure");
+  }
+  s.check_after(until_wall_time(since + pause_ms, s.now.wall_ms));
+  s.wait(fmt::format("the group is retried in {} s, or as soon as a node becomes ready that it has not tried",
+                     (since + pause_ms - s.now.wall_ms + 999) / 1000));
+  await_nodes(s, awaited, tried);
+  if (s.edit.empty()) return true;
+  return s.propose(fmt::format("note the nodes for which the failed group '{}' waits", s.group.name));
+}
+
+// The notes of a failed move keep a drain or poor connectivity from trying the same node again. The command
+// that began the move reads them too.
+bool forget_failed_move(Subject& s) {
+  if (s.group.move_failed_on.empty() || !s.group.return_to.is_none() || s.owner_leaves()) return false;
+  const bool is_unhealthy = s.now.snapshot().connectivity(s.group.name, s.group.owner).current_severity != 0;
+  const uint64_t since = s.key.get(group::MoveFailedAt);
+  const auto lifetime_ms =
+      static_cast<uint64_t>((is_unhealthy ? connectivity_retry_after : proven_after).ms());
+  if (within_span(since, lifetime_ms, s.now.wall_ms)) {
+    s.check_after(until_wall_time(since + lifetime_ms, s.now.wall_ms));
+    return false;
+  }
+  s.rely_on(s.path, {group::Generation, group::MoveTo, group::MoveFailedOn});
+  s.drop({group::MoveFailedOn, group::MoveFailure, group::MoveFailedAt, group::FailedBeforeMove});
+  return s.propose(fmt::format("forget the failed move of group '{}'", s.group.name));
+}
+
+}  // namespace holdfast::core::rules

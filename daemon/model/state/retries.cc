@@ -1,0 +1,35 @@
+#include "model/state/retries.h"
+
+#include <algorithm>
+
+#include "model/properties/bounds.h"
+
+namespace holdfast::core::failover {
+
+std::optional<Duration> retry_pause(const ResourceFacts& resource, uint64_t retries) {
+  if (resource.restart_action == 0 || resource.retry_period_ms == infinite) return std::nullopt;
+  const Duration period = Duration::milliseconds(
+      static_cast<int64_t>(resource.retry_period_ms.value_or(resource::RetryPeriodOnFailure.fallback)));
+  if (resource.retry_period_ms) return period;
+  constexpr uint64_t doublings_max = 16;
+  return std::min(period, first_retry_after * (int64_t{1} << std::min(retries, doublings_max)));
+}
+
+bool is_kept_down(const Tree& tree, const GroupFacts& group, const std::string& resource) {
+  if (!group.failed) return false;
+  if (!group.repair.empty()) return !is_in(resource, group.repair);
+  // A failed stop, or a scheduler of an earlier release, names no resource.
+  return group.failed_resources.empty() ||
+         std::ranges::any_of(group.failed_resources, [&](const std::string& failed) {
+           return failed == resource || is_storage(tree.get(resource_path(failed), resource::Type));
+         });
+}
+
+void end_outage(const Tree& tree, const std::string& group, Edit* edit) {
+  const std::string path = group_path(group);
+  for (const auto name : Names{group::TriedOn, group::RetriedOn, group::RetryAwaits, group::Retries,
+                               group::FailedResources, group::FailedResourcesOf})
+    if (tree.find_value(path, name) != nullptr) edit->unset(path, name);
+}
+
+}  // namespace holdfast::core::failover

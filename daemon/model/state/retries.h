@@ -1,0 +1,26 @@
+// An outage lasts from the first failure of a group until the group has run again for `proven_after`. These
+// values of the group describe the outage, and end with it:
+//   - TriedOn: the nodes on which the same resource has failed. A retry never moves the group to them.
+//   - RetryAwaits: the nodes that cause a retry as soon as they are available.
+//   - RetriedOn: the nodes to which a retry has moved the group since the last timed retry.
+//   - Retries: the number of timed retries.
+//   - FailedResources: the resources of the last failure. They stay down while the group is Failed.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "model/state/facts.h"
+
+namespace holdfast::core::failover {
+
+// The pause that follows `retries` earlier retries. Returns nothing if the resource is never retried.
+std::optional<Duration> retry_pause(const ResourceFacts& resource, uint64_t retries);
+
+// True if the failure of the group keeps the resource from running. Its dependents are not considered.
+bool is_kept_down(const Tree& tree, const GroupFacts& group, const std::string& resource);
+
+// Removes the values of the outage.
+void end_outage(const Tree& tree, const std::string& group, Edit* edit);
+
+}  // namespace holdfast::core::failover
