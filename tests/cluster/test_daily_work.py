@@ -99,7 +99,7 @@ def test_a_change_is_pending_until_the_restart(web):
     assert (resource(n2, "web-srv")["pending_changes"], resource(n2, "web-srv")["restarts"]) == ([], 0)
 
 
-def test_a_repair_starts_only_the_lower_resources(web):
+def test_a_repair_keeps_the_failed_resource_down(web):
     n1 = web.nodes[0]
     add_app(web, "Dependencies=web-ip")
     n1.exec("rm", "/srv/licence")
@@ -108,7 +108,7 @@ def test_a_repair_starts_only_the_lower_resources(web):
     n1.cli("resource", "online", "web-ip")
     owner = web.node(web.owner_of("web", n1))
     assert warned(n1, "group-under-repair") and owner.has_address("10.99.1.100")
-    assert resource(n1, "web-srv")["state_text"] == "Offline"
+    assert resource(n1, "app")["state_text"] == "Failed"
     owner.exec("touch", "/srv/licence")
     n1.cli("resource", "online", "app")
     wait_for("the group runs", lambda: web.group_online("web", n1) == owner.name)

@@ -143,6 +143,22 @@ class MixedHistory final : public Driver {
       }
   }
 
+  // A failure explains a few moves for each node and group, and so does each timed retry.
+  void check_circles() {
+    if (now() >= moves_counted_since_ + Duration::seconds(55) || undisturbed_.causes.is_everywhere ||
+        phase_.events != counted_events_) {
+      generations_.clear();
+      moves_counted_since_ = now();
+      counted_events_ = phase_.events;
+    }
+    for (const auto& [name, group] : services_.groups())
+      if (uint64_t& first = generations_.try_emplace(name, group.generation).first->second;
+          group.generation > first + 10 + 3 * static_cast<uint64_t>(world_.nodes())) {
+        first = group.generation;
+        report("Undisturbed: a group moves in circles", name);
+      }
+  }
+
   void observe() {
     services_.refresh();
     for (int node = 1; node <= world_.nodes(); ++node)
@@ -152,6 +168,7 @@ class MixedHistory final : public Driver {
       }
     undisturbed_.causes.nodes.insert(stopped_.begin(), stopped_.end());
     undisturbed_.observe();
+    check_circles();
     const bool is_whole = has_quorum() && !world_.damaged() && is_one_view();
     available_.observe(is_whole);
     failback_.observe(is_whole && !undisturbed_.has_connectivity_problems());
@@ -556,6 +573,9 @@ class MixedHistory final : public Driver {
   std::set<int> population_;  // as the last member knew it
   std::set<int> stopped_;     // An administrator has stopped these nodes.
   bool in_storm_ = false;
+  std::map<std::string, uint64_t> generations_;
+  Instant moves_counted_since_;
+  int counted_events_ = 0;
   Instant quiet_since_, next_start_, array_returns_, disturbed_until_;
 };
 

@@ -69,11 +69,15 @@ bool AvailableRule::could_take_unit(const Group& group, int node) const {
 bool AvailableRule::could_run(const Group& group, int node) const {
   if (!services_.permits(group, node) || services_.is_broken(group, node)) return false;
   // A program that works is not stopped for a second attempt on the same node.
+  const auto is_interrupted = [&](const auto& entry) {
+    const Group& other = entry.second;
+    if (&other == &group) return services_.has_program_on(group, group.owner);
+    return !group.leader.empty() && &services_.root(other) == &services_.root(group) &&
+           std::ranges::any_of(other.resources,
+                               [&](const Resource& one) { return services_.runs(other, one, group.owner); });
+  };
   if (node != group.owner && group.tried_on.contains(node) &&
-      std::ranges::any_of(services_.groups(), [&](const auto& entry) {
-        return &services_.root(entry.second) == &services_.root(group) &&
-               services_.has_program_on(entry.second, group.owner);
-      }))
+      std::ranges::any_of(services_.groups(), is_interrupted))
     return false;
   if (const Group& leader = services_.root(group); &leader != &group) {
     if (leader.owner != node) return could_take_unit(group, node);
@@ -116,7 +120,9 @@ Duration AvailableRule::time_allowed(const Group& group, const Outage& outage, i
   if (!services_.root(group).preferred.empty()) time = time + services_.cold_start_wait();
   if (!outage.tried.contains(node)) return time;
   // Without RetryPeriodOnFailure the pauses double, so the next pause is as long as the outage so far.
-  Duration retry;
+  // A failure soon after a recovery continues the earlier pauses.
+  Duration retry = Duration::seconds(int64_t{60} << std::min<uint64_t>(group.retries, 6));
+  if (has_retry_period(group)) retry = {};
   for (const Resource& resource : group.resources)
     retry =
         std::max(retry, resource.retry_ms ? Duration::milliseconds(static_cast<int64_t>(*resource.retry_ms))

@@ -42,7 +42,11 @@ TruthfulRule::Before TruthfulRule::record(int receiver) const {
   before.configuration = core::configuration_of(world_.service(world_.any_member()).core()->tree());
   for (const auto& [name, group] : services_.groups()) {
     if (const int node = services_.node_of(group); node != 0) before.nodes[name] = node;
-    for (const Resource& resource : group.resources) before.starts[resource.name] = starts_of(resource.name);
+    for (const Resource& resource : group.resources) {
+      before.starts[resource.name] = starts_of(resource.name);
+      if (resource.sign == Resource::Sign::program && services_.runs(group, resource, group.owner))
+        before.programs[resource.name] = group.owner;
+    }
   }
   return before;
 }
@@ -109,12 +113,19 @@ void TruthfulRule::check_group(const Command& command, const Before& before, con
 }
 
 void TruthfulRule::check_drain(const Command& command, const Before& before) const {
+  // Without DrainOnShutdown, the groups start only after the node has left, and its answer says so.
+  if (command.object() == node_name(before.receiver) && command.verb() == Command::NODE_STOP &&
+      !services_.drains_on_shutdown())
+    return;
+  for (const auto& [name, group] : services_.groups())
+    for (const Resource& resource : group.resources)
+      if (const auto ran = before.programs.find(resource.name);
+          ran != before.programs.end() && !group.is_instance() && !resource.fails_alone &&
+          node_name(ran->second) == command.object() && !services_.runs(group, resource, group.owner))
+        fail(command, "succeeds while a program does not run elsewhere", resource.name);
   for (const auto& [name, node] : before.nodes) {
     const Group* group = services_.find(name);
     if (group == nullptr || group->is_instance() || node_name(node) != command.object()) continue;
-    // Without DrainOnShutdown, the groups start only after the node has left, and its answer says so.
-    if (node == before.receiver && command.verb() == Command::NODE_STOP && !services_.drains_on_shutdown())
-      continue;
     const int now = services_.node_of(*group);
     if (now != 0 && now != node)
       check_dependents(command, before, *group);

@@ -21,8 +21,9 @@ class TruthfulRule {
   struct Before {
     int receiver = 0;  // of the command
     core::Configuration configuration;
-    std::map<std::string, int> nodes;   // of the running groups
-    std::map<std::string, int> starts;  // by resource
+    std::map<std::string, int> nodes;     // of the running groups
+    std::map<std::string, int> programs;  // The nodes of the running programs, also in failed groups.
+    std::map<std::string, int> starts;    // by resource
   };
 
   TruthfulRule(World& world, const Services& services, ReportViolation report)

@@ -112,6 +112,8 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
     group.failed_on.insert(static_cast<int>(node.value));
   for (const NodeId node : NodeSet(key.number("TriedOn")))
     group.tried_on.insert(static_cast<int>(node.value));
+  group.generation = facts.generation;
+  group.retries = key.number("Retries");
   group.failbacks = key.number("FailbackCount");
   group.has_failed = facts.failed;
   group.is_moving = facts.moving();

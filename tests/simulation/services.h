@@ -51,7 +51,7 @@ class Services {
     bool is_wanted = false, fails_back = false, has_health_program = false, has_dependencies = false;
     bool is_outside_failback_window = false;  // on at least one wall clock
     int owner = 0;
-    uint64_t failovers = 0, failbacks = 0;
+    uint64_t generation = 0, failovers = 0, failbacks = 0, retries = 0;
     std::set<int> failed_on;  // A relation does not move the group back to these nodes.
     std::set<int> tried_on;   // The failed resource has failed on these nodes too.
     bool has_failed = false, is_moving = false, may_return = false;

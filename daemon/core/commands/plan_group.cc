@@ -223,6 +223,12 @@ Status Planner::group_online() {
                     "is available");
     plan_.remark = "no running node can own the group yet. It starts as soon as a node is available";
   }
+  if (!lookup_.in_batch() && !is_repeated_) {
+    const Situation now = situation();
+    NodeId node = command_.target().empty() ? owner : find_node(tree_, command_.target())->id;
+    if (!context_.members.contains(node)) node = admit(now, {MoveKind::takeover, object_}).to;
+    note_displaced(now, object_, node);
+  }
   put(key, group::PersistentState, 1);
   clear_group_failure(object_);
   for (const auto name : Names{group::FailoverCount, group::FailoverSince, group::Reason, group::FailedOn})
@@ -285,7 +291,9 @@ Status Planner::group_move() {
     plan_.remark = "the group is already there";
   } else {
     RETURN_IF_ERROR(start_move(object_, *find_node(tree_, std::to_string(to.value))));
-    clear_group_failure(object_);
+    // The scheduler must still know which resources had failed before the move.
+    if (failover::read_group(tree_, object_).failed_resources.empty()) drop(key, group::Failed);
+    drop(key, group::Repair);
   }
   keep_chosen_node(key);
   wait_for(Wait::Kind::group_owner, object_, to);

@@ -106,7 +106,7 @@ Status Planner::plan_drain(const NodeRecord& node, Wait::Kind kind) {
     if (failover::is_instance(tree_, name)) continue;
     const auto group = failover::read_group(tree_, name);
     const Admission admission = admit(now, {MoveKind::drain, name, NodeSet::of(node.id)});
-    const bool runs = !failover::is_stopped(tree_, tree_.resources_of(name), context_.members) ||
+    const bool runs = failover::is_running(tree_, name, context_.members) ||
                       (failover::should_run(tree_, name) && !group.maintenance &&
                        lasting_stop_cause(tree_, name, context_.members).empty());
     if (!admission && (runs || !group.repair.empty()) && !command_.force())
@@ -117,10 +117,9 @@ Status Planner::plan_drain(const NodeRecord& node, Wait::Kind kind) {
                  : refuse(ErrorCode::busy, admission.text, admission.hint);
     if (admission) now.assume(name, destinations[name] = admission.to);
     if (!group.moving()) drop(group_path(name), group::MoveFailedOn);  // Each drain tries all nodes again.
-    // A group that has failed before need not come online.
-    if (effective_group_state(tree_, context_.members, name) == GroupState::failed) continue;
+    if (!runs) continue;
     plan_.wait.objects.push_back(name);
-    if (runs && !command_.force()) plan_.wait.others.push_back(name);
+    await_return(name);
   }
   for (const auto& [name, to] : destinations) note_move(now, name, to);
   // Without DrainOnShutdown, the groups start only after this node has left, so it cannot wait for them.

@@ -120,6 +120,7 @@ Status Planner::repeat_for_instances(const std::string& group, bool restarts) {
     plan_.transaction.MergeFrom(plan.transaction);
     std::ranges::move(plan.wait.objects, std::back_inserter(plan_.wait.objects));
     std::ranges::move(plan.wait.others, std::back_inserter(plan_.wait.others));
+    plan_.wait.excused.merge(plan.wait.excused);
     std::erase_if(plan.stopped, [&](const std::string& name) { return is_in(name, plan_.stopped); });
     std::ranges::move(plan.stopped, std::back_inserter(plan_.stopped));
     any = true;
@@ -192,21 +193,28 @@ std::vector<std::string> Planner::running_dependents(const std::string& group) c
     const Tree::Key& key = tree_.key(group_path(other));
     return !is_in(name, key.get(group::Requires)) || key.get(group::Parallel) ||
            (is_instance && key.get(group::Owner) != tree_.get(group_path(group), group::Owner)) ||
-           failover::is_stopped(tree_, tree_.resources_of(other), context_.members);
+           !failover::is_running(tree_, other, context_.members);
   });
   return groups;
+}
+
+// What runs now must run again. In a group with a failure, that is not every resource.
+void Planner::await_return(const std::string& group) {
+  if (!command_.force()) plan_.wait.others.push_back(group);
+  if (effective_group_state(tree_, context_.members, group) != GroupState::failed) return;
+  for (const auto& name : tree_.resources_of(group))
+    if (effective_resource_state(tree_, context_.members, name) != ResourceState::online)
+      plan_.wait.excused.insert(name);
 }
 
 // Returns false if the group is noted already, or does not stop.
 bool Planner::note_stopped(const std::string& group, bool returns) {
   if (is_in(group, plan_.stopped) || is_in(group, plan_.wait.objects) ||
       failover::cannot_be_stopped(tree_, group, context_.members) ||
-      failover::is_stopped(tree_, tree_.resources_of(group), context_.members))
+      !failover::is_running(tree_, group, context_.members))
     return false;
   plan_.stopped.push_back(group);
-  if (returns && !command_.force() &&
-      effective_group_state(tree_, context_.members, group) != GroupState::failed)
-    plan_.wait.others.push_back(group);
+  if (returns) await_return(group);
   return true;
 }
 
@@ -215,15 +223,23 @@ void Planner::note_dependents(const std::string& group, bool returns) {
     if (note_stopped(other, returns)) note_dependents(other, returns);
 }
 
+// A group that gives way may have no other node, so the command does not wait for it.
+void Planner::note_displaced(const Situation& now, const std::string& group, NodeId node) {
+  for (const auto& other : now.relations().of(group).displaces) {
+    if (now.snapshot().node_of(other) != node) continue;
+    auto unit = now.relations().of(other).followers;
+    unit.insert(unit.begin(), other);
+    for (const auto& name : unit)
+      if (note_stopped(name, false)) note_dependents(name, false);
+  }
+}
+
 void Planner::note_move(const Situation& now, const std::string& group, NodeId to) {
   const failover::GroupLinks& links = now.relations().of(group);
-  // A group that gives way may have no other node, so the command does not wait for it.
-  for (const auto& other :
-       failover::takes_room(tree_, group, context_.members) ? links.displaces : std::vector<std::string>())
-    if (now.snapshot().node_of(other) == to && note_stopped(other, false)) note_dependents(other, false);
+  if (failover::takes_room(tree_, group, context_.members)) note_displaced(now, group, to);
   note_dependents(group, true);
   for (const auto& follower : links.followers) {
-    note_stopped(follower, true);
+    if (note_stopped(follower, true)) note_displaced(now, follower, to);
     note_dependents(follower, true);
   }
 }

@@ -88,6 +88,8 @@ class Planner {
   // Adds the running groups that stop with `group` to the plan. With `returns`, the command waits for them.
   void note_dependents(const std::string& group, bool returns);
   void note_move(const Situation& now, const std::string& group, NodeId to);
+  void note_displaced(const Situation& now, const std::string& group, NodeId node);
+  void await_return(const std::string& group);
   bool note_stopped(const std::string& group, bool returns);
   std::vector<std::string> running_dependents(const std::string& group) const;
   // plan_resource.cc
@@ -174,7 +176,9 @@ class Planner {
   }
   void drop(const std::string& key, std::string_view name);
   void wait_for(Wait::Kind kind, std::string object, NodeId node = {}) {
-    plan_.wait = {kind, std::move(object), node, std::move(plan_.wait.objects), std::move(plan_.wait.others)};
+    plan_.wait.kind = kind;
+    plan_.wait.object = std::move(object);
+    plan_.wait.node = node;
   }
   std::string describe() const;  // "move group 'web'"
 

@@ -10,6 +10,7 @@
 #include "model/state/disks.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/retries.h"
 #include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
 #include "proto/published.h"
@@ -63,7 +64,10 @@ WaitResult resource_online(const Tree& tree, NodeSet members, const std::string&
     return failed(fmt::format("resource '{}' was taken offline by another command", name));
   std::string group = tree.get(key, resource::Group);
   const auto facts = failover::read_group(tree, group);
-  if (facts.failed && !is_in(name, facts.repair))
+  const auto is_kept_down = [&](const std::string& other) {
+    return failover::is_kept_down(tree, facts, other);
+  };
+  if (facts.failed && (is_kept_down(name) || std::ranges::any_of(providers_of(tree, name), is_kept_down)))
     return failed(with_reason("group '" + group + "' failed", tree.get(group_path(group), group::Reason)));
   if (auto question = disk_question(tree, name); !question.empty()) return failed(question);
   // Only lasting bans count, because a veto with an end may be over within the wait.
@@ -128,12 +132,12 @@ WaitResult group_offline(const Tree& tree, NodeSet members, const std::string& n
 }
 
 // After a move: the resources that ran before run again.
-WaitResult group_runs(const Tree& tree, NodeSet members, const std::string& name) {
+WaitResult group_runs(const Tree& tree, NodeSet members, const Wait& wait, const std::string& name) {
   if (tree.get(group_path(name), group::MoveTo) != 0)
     return pending(fmt::format("group '{}' is moving", name));
   auto out = reached();
   for (const auto& resource : failover::wanted_resources(tree, failover::read_group(tree, name))) {
-    if (failover::is_missing_half(tree, resource)) continue;
+    if (failover::is_missing_half(tree, resource) || wait.excused.contains(resource)) continue;
     auto verdict = resource_online(tree, members, resource);
     if (verdict.kind == WaitResult::Kind::failed && !failover::is_unproven(tree, resource)) return verdict;
     if (verdict.kind == WaitResult::Kind::pending && out.kind == WaitResult::Kind::reached) out = verdict;
@@ -149,7 +153,7 @@ WaitResult others_run(const Tree& tree, NodeSet members, const Wait& wait) {
   auto out = reached();
   for (const auto& name : wait.others) {
     const auto group = failover::read_group(tree, name);
-    WaitResult result = group_runs(tree, members, name);
+    WaitResult result = group_runs(tree, members, wait, name);
     const bool is_stopped = failover::is_stopped(tree, tree.resources_of(name), members);
     if (const auto cause = is_stopped ? lasting_stop_cause(tree, name, members) : ""; !cause.empty())
       result = failed(fmt::format("group '{}' does not run again: {}", name, cause));
@@ -164,7 +168,7 @@ WaitResult others_run(const Tree& tree, NodeSet members, const Wait& wait) {
 // The answer waits for the return, so that it can say where the group is.
 WaitResult failed_move(const Tree& tree, NodeSet members, const Wait& wait, const std::string& name) {
   const Tree::Key& key = tree.key(group_path(name));
-  WaitResult now = group_runs(tree, members, name);
+  WaitResult now = group_runs(tree, members, wait, name);
   if (now.kind == WaitResult::Kind::reached) now = others_run(tree, members, wait);
   const std::string outcome =
       now.kind == WaitResult::Kind::reached
@@ -181,7 +185,7 @@ WaitResult groups_run_elsewhere(const Tree& tree, NodeSet members, const Wait& w
     const auto group = failover::read_group(tree, name);
     if (group.owner == wait.node && group.move_failed_on.empty() && !group.moving()) continue;
     auto verdict = group.owner == wait.node && !group.moving() ? failed_move(tree, members, wait, name)
-                                                               : group_runs(tree, members, name);
+                                                               : group_runs(tree, members, wait, name);
     if (verdict.kind == WaitResult::Kind::pending) return verdict;
     if (verdict.kind == WaitResult::Kind::failed) out = verdict;
   }
@@ -225,7 +229,7 @@ WaitResult group_owner(const Tree& tree, NodeSet members, const Wait& wait) {
     if (!members.contains(node)) return pending(fmt::format("node '{}' went down", node_name(tree, node)));
     return pending(fmt::format("group '{}' is still on {}", name, node_name(tree, owner)));
   }
-  return move_to ? pending("the move is being finished") : group_runs(tree, members, name);
+  return move_to ? pending("the move is being finished") : group_runs(tree, members, wait, name);
 }
 
 // A stopped group that no other node takes blocks nothing.
@@ -236,7 +240,7 @@ WaitResult node_empty(const Tree& tree, NodeSet members, NodeId node) {
   for (const auto& name : tree.children("groups")) {
     const auto group = failover::read_group(tree, name);
     if (group.owner != node || failover::is_instance(tree, name)) continue;
-    if (!drains || group.moving() || !failover::is_stopped(tree, tree.resources_of(name), members) ||
+    if (!drains || group.moving() || failover::is_running(tree, name, members) ||
         !decide(now, name).destinations.empty())
       append_item(owned, ", ", "'" + name + "'");
   }

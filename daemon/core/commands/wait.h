@@ -2,6 +2,7 @@
 // succeeds, fails or times out.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "base/ids.h"
@@ -31,6 +32,7 @@ struct Wait {
   NodeId node;
   std::vector<std::string> objects = {};
   std::vector<std::string> others = {};  // Groups that ran before the command, and must run again.
+  std::set<std::string> excused = {};    // The resources of these groups that were down before the command.
 
   bool starts_resources() const {
     return kind == Kind::group_online || kind == Kind::group_owner || kind == Kind::resource_online ||

@@ -226,6 +226,8 @@ inline constexpr Duration proven_after = Duration::seconds(10);
 inline constexpr Duration start_confirmed_after = Duration::milliseconds(250);
 // The first pause before a failed group is retried, if RetryPeriodOnFailure is unset.
 inline constexpr Duration first_retry_after = Duration::seconds(60);
+// A failure within this time after a recovery continues the outage, so a slow crash also gets longer pauses.
+inline constexpr Duration outage_ends_after = Duration::seconds(900);
 // QuarantineThreshold counts the unexpected departures within this period.
 inline constexpr Duration departures_period = Duration::seconds(3600);
 // The allowed duration of node maintenance.

@@ -102,7 +102,7 @@ inline constexpr NumberField MoveFailedAt{"MoveFailedAt"};
 // See model/state/retries.h.
 inline constexpr NumberField TriedOn{"TriedOn"}, RetriedOn{"RetriedOn"}, RetryAwaits{"RetryAwaits"},
     Retries{"Retries"}, FailedResourcesOf{"FailedResourcesOf"};
-inline constexpr ListField FailedResources{"FailedResources"};
+inline constexpr ListField FailedResources{"FailedResources"}, FailedEarlier{"FailedEarlier"};
 // The group has been online, and so may move its leader.
 inline constexpr FlagField HasRun{"HasRun"};
 // In this generation, an administrator has overridden ClusterEnforcedAntiAffinity.

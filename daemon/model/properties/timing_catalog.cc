@@ -138,6 +138,7 @@ constexpr FixedTime fixed[] = {
   {"proven_after", proven_after, "A new, restarted or moved resource must be online for this time before the ordinary failure policy applies", "daemon/core/failover/executor/executor_supervision.cc"},
   {"start_confirmed_after", start_confirmed_after, "A command that starts resources succeeds only if they stay online for this time", "daemon/core/cluster/api_handler.cc"},
   {"first_retry_after", first_retry_after, "First pause before a failed group is retried, if RetryPeriodOnFailure is unset", "daemon/model/state/retries.cc"},
+  {"outage_ends_after", outage_ends_after, "A group that has failed must run for this time before its retries start from the beginning", "daemon/core/failover/executor/executor_supervision.cc"},
   {"departures_period", departures_period, "Period in which QuarantineThreshold counts unexpected departures", "daemon/core/failover/scheduler/node_records.cc"},
   {"leave_max", leave_max, "How long a leaving node waits for its resources to stop", "daemon/core/cluster/core.cc"},
   {"stop_notice_max", stop_notice_max, "A stopping node waits until the others know that it stops", "daemon/core/cluster/core.cc"},

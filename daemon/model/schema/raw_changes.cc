@@ -85,6 +85,7 @@ bool is_group_state(std::string_view name) {
                           Retries,
                           FailedResources,
                           FailedResourcesOf,
+                          FailedEarlier,
                           HasRun,
                           ForcedGeneration,
                           FailedBeforeMove,

@@ -10,6 +10,7 @@
 #include "model/state/group_state.h"
 #include "model/state/nodes.h"
 #include "model/state/parameters.h"
+#include "proto/published.h"
 
 namespace holdfast::core {
 namespace {
@@ -128,6 +129,11 @@ std::vector<monitor::Order> preflight_orders(const Tree& tree, NodeId node, cons
     order.set_resource(name);
     order.set_type(tree.get(path, resource::Type));
     add_parameters(tree, name, &order);
+    if (!published_value(tree.get(path, resource::Published), published_name::unreachable).empty()) {
+      monitor::Parameter& flag = *order.add_parameters();
+      flag.set_name("IsSilent");
+      flag.set_value("1");
+    }
     add_providers(tree, failover::resources_in(groups, its_group),
                   failover::resources_in(without_programs, its_group), name, &order);
   }

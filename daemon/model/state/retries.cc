@@ -28,7 +28,7 @@ bool is_kept_down(const Tree& tree, const GroupFacts& group, const std::string& 
 void end_outage(const Tree& tree, const std::string& group, Edit* edit) {
   const std::string path = group_path(group);
   for (const auto name : Names{group::TriedOn, group::RetriedOn, group::RetryAwaits, group::Retries,
-                               group::FailedResources, group::FailedResourcesOf})
+                               group::FailedResources, group::FailedResourcesOf, group::FailedEarlier})
     if (tree.find_value(path, name) != nullptr) edit->unset(path, name);
 }
 

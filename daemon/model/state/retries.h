@@ -1,10 +1,11 @@
-// An outage lasts from the first failure of a group until the group has run again for `proven_after`. These
+// An outage lasts from the first failure of a group until the group has run for `outage_ends_after`. These
 // values of the group describe the outage, and end with it:
-//   - TriedOn: the nodes on which the same resource has failed. A retry never moves the group to them.
+//   - FailedResources: the resources of the last failure. They stay down while the group is Failed.
+//   - FailedEarlier: all resources that have failed, and have not run at a timed retry since.
+//   - TriedOn: the nodes that were tried for these resources. A retry never moves the group to them.
 //   - RetryAwaits: the nodes that cause a retry as soon as they are available.
 //   - RetriedOn: the nodes to which a retry has moved the group since the last timed retry.
 //   - Retries: the number of timed retries.
-//   - FailedResources: the resources of the last failure. They stay down while the group is Failed.
 #pragma once
 
 #include <optional>

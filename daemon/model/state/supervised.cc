@@ -2,6 +2,7 @@
 #include <algorithm>
 #include "model/properties/fields.h"
 #include "model/state/nodes.h"
+#include "model/state/retries.h"
 
 namespace holdfast::core::failover {
 
@@ -39,7 +40,8 @@ uint64_t restart_request(const Tree& tree, const Tree::Key& resource) {
 }
 
 bool failure_moves_group(const Tree& tree, const GroupFacts& group, const ResourceFacts& resource) {
-  if (group.failed || resource.restart_request != 0) return false;
+  if (is_kept_down(tree, group, resource.name) || !group.repair.empty() || resource.restart_request != 0)
+    return false;
   if (resource.restart_action == 2 && !is_unproven(tree, resource.name)) return true;
   // A planned move goes back for each resource that ran before it, even for a new one.
   return !group.return_to.is_none() &&

@@ -79,7 +79,15 @@ Status answers(const Device& device, const std::string& initiator) {
       if ((opened = lun->open(login_limit)) || opened.error().code == ErrorCode::busy) return Status{};
     return opened;
   };
-  if (worker->run(log_in, login_limit * static_cast<int64_t>(device.paths.size() + 1))) return {};
+  // One preflight checks all disks in turn, and has no time to wait for a silent target again and again.
+  static std::set<std::string> silent_targets;
+  const std::string& path = device.paths.front();
+  const std::string target = device.kernel() ? path : path.substr(0, path.rfind('/'));
+  if (!silent_targets.contains(target)) {
+    const Status answer = worker->run(log_in, login_limit * static_cast<int64_t>(device.paths.size() + 1));
+    if (answer) return {};
+    if (answer.error().code == ErrorCode::timeout) silent_targets.insert(target);
+  }
   return fail(ErrorCode::unreachable, fmt::format("Cannot log in to {}", device.identity), 0,
               fmt::format("Find the cause with: holdfast disk probe {}", shell_word(device.identity)));
 }
@@ -170,6 +178,8 @@ class PhysicalDisk : public sdk::Instance {
         identify(context.text("Device")).and_then([](const auto& identity) { return find_paths(identity); });
     if (!device) return device.error().code == ErrorCode::not_found ? Status() : fail(device.error());
     if (!device->kernel()) return answers(*device, initiator_of(context));
+    // An array can stop answering while its sessions stay up. The owner has noticed that.
+    if (context.text("IsSilent") == "1") RETURN_IF_ERROR(answers(*device, initiator_of(context)));
     if (is_served_whole(context)) {
       RETURN_IF_ERROR(find_client_volumes(*device));
     } else if (!is_mirror_half(context)) {

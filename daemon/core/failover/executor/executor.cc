@@ -220,7 +220,7 @@ bool Executor::at_rest(const GroupRun& run, Instant now) const {
 // The request is derived each time, so it is repeated if the destination dies.
 void Executor::ask_for_failover(const GroupFacts& group, const Resources& resources) {
   failover_asked_.erase(group.name);
-  if (group.failed || group.moving() || group.maintenance) return;
+  if (group.moving() || group.maintenance) return;
   // A failover would have to stop a resource that is in maintenance.
   if (std::any_of(resources.begin(), resources.end(),
                   [&](const auto& r) { return r.maintenance && active(locals_[r.name]); }))
@@ -252,9 +252,9 @@ bool Executor::is_permitted(const GroupRun& run, const std::string& resource, Lo
 
 bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Local& local, Instant now) {
   const GroupFacts& group = run.group;
-  // The scheduler decides what follows a failure that moves the group.
+  // The scheduler decides what follows a failure that moves the group, and an administrator during a repair.
   if (local.machine.is<Machine::Exhausted>() &&
-      (failover_asked_.contains(group.name) || group.failover_wanted()))
+      (failover_asked_.contains(group.name) || group.failover_wanted() || !group.repair.empty()))
     return false;
   if (!is_permitted(run, resource.name, local)) return false;
   if (!announced_) return false;  // R4

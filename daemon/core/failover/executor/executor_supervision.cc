@@ -49,9 +49,7 @@ void Executor::end_supervision(Edit& edit, const failover::GroupFacts& group,
           .require_key(path)
           .unset(path, resource::Unproven);
   }
-  if (!group_may_run(group) || group.failed || group.failover_wanted() ||
-      failover_asked_.contains(group.name))
-    return;
+  if (!group_may_run(group) || group.failover_wanted() || failover_asked_.contains(group.name)) return;
   const auto all_have_lasted = [&](Duration time) {
     return std::ranges::all_of(resources, [&](const std::string& name) {
       const Local& local = locals_.at(name);
@@ -66,12 +64,14 @@ void Executor::end_supervision(Edit& edit, const failover::GroupFacts& group,
   if (key.find(group::SameNodeAs) != nullptr && !key.get(group::HasRun) && runs() &&
       all_have_lasted(start_confirmed_after))
     edit.set(path, group::HasRun, true);
-  const bool ends_move = !group.return_to.is_none() &&
-                         (runs_here(group.name) || !failover::wanted_online(tree, group, resources));
+  const bool ends_move =
+      !group.return_to.is_none() &&
+      (runs_here(group.name) || group.failed || !failover::wanted_online(tree, group, resources)) &&
+      all_have_lasted(proven_after);
   const bool ends_outage =
-      (key.find(group::FailedResources) != nullptr || key.find(group::RetryAwaits) != nullptr) && runs();
-  if ((!ends_move && !ends_outage) || !all_have_lasted(proven_after)) return;
-  edit.require_unchanged(path, Sequence{key.changed_at});
+      (key.find(group::FailedResources) != nullptr || key.find(group::RetryAwaits) != nullptr) && runs() &&
+      all_have_lasted(outage_ends_after);
+  if (ends_move || ends_outage) edit.require_unchanged(path, Sequence{key.changed_at});
   if (ends_outage) failover::end_outage(tree, group.name, &edit);
   for (const auto name : Names{group::ReturnTo, group::MoveFailedOn, group::MoveFailure, group::MoveFailedAt,
                                group::FailedBeforeMove})

@@ -229,7 +229,7 @@ std::string start_ban(const ClusterContext& now, const GroupFacts& group,
       !own.ok())
     return own.text();
   const std::string classmate = failover::enforced_classmate(now.tree, group, [&](const std::string& other) {
-    return !failover::is_stopped(now.tree, now.tree.resources_of(other), now.members);
+    return failover::is_running(now.tree, other, now.members);
   });
   if (classmate.empty() || !failover::should_run(now.tree, group.name)) return {};
   return fmt::format("runs group '{}' of the same anti-affinity class", classmate);

@@ -84,12 +84,16 @@ bool should_run(const Tree& tree, const std::string& group) {
   return !facts.failed && !wanted_resources(tree, facts).empty();
 }
 
-bool takes_room(const Tree& tree, const std::string& group, NodeSet members) {
-  if (!tree.get(group_path(group), group::Failed)) return should_run(tree, group);
+bool is_running(const Tree& tree, const std::string& group, NodeSet members) {
   return std::ranges::any_of(tree.resources_of(group), [&](const std::string& name) {
-    return resource_state(tree, name, members) == ResourceState::online ||
-           resource_state(tree, name, members) == ResourceState::online_pending;
+    return !is_in(resource_state(tree, name, members),
+                  std::array{ResourceState::offline, ResourceState::failed});
   });
+}
+
+bool takes_room(const Tree& tree, const std::string& group, NodeSet members) {
+  return tree.get(group_path(group), group::Failed) ? is_running(tree, group, members)
+                                                    : should_run(tree, group);
 }
 
 // The owners of earlier releases do not write HasRun.

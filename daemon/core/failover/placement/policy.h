@@ -24,6 +24,8 @@ bool is_stopped(const Tree& tree, const std::vector<std::string>& resources, Nod
 std::vector<std::string> wanted_resources(const Tree& tree, const GroupFacts& group);
 // True if the group has resources that should run, and has not failed.
 bool should_run(const Tree& tree, const std::string& group);
+// True if a resource of the group is online, or starts or stops.
+bool is_running(const Tree& tree, const std::string& group, NodeSet members);
 // True if the group should run, or has failed and keeps some resources running.
 bool takes_room(const Tree& tree, const std::string& group, NodeSet members);
 // True if the follower has ever been online.

@@ -40,17 +40,37 @@ bool fail_over(Subject& s, const Admission& admission, const std::string& reason
   return s.start_move(admission, reason);
 }
 
-// True if a move of the unit would interrupt more than storage, virtual IPs and names.
+// True if a move would interrupt a service of this group, or another group that this follower takes along.
 bool unit_still_serves(const Subject& s) {
-  const std::string& leader = s.now.relations().placed_with(s.group.name);
-  const auto serves = [&](const std::string& group) {
-    return std::ranges::any_of(s.tree.resources_of(group), [&](const std::string& name) {
-      const std::string type = s.tree.get(resource_path(name), resource::Type);
-      return resource_state(s.tree, name, s.now.members) == ResourceState::online &&
-             !failover::is_storage(type) && type != ip_address::type_name && type != network_name::type_name;
-    });
+  const auto serves = [&](const std::string& name) {
+    const std::string type = s.tree.get(resource_path(name), resource::Type);
+    return resource_state(s.tree, name) == ResourceState::online && !failover::is_storage(type) &&
+           type != ip_address::type_name && type != network_name::type_name;
   };
-  return serves(leader) || std::ranges::any_of(s.now.relations().of(leader).followers, serves);
+  const auto runs = [&](const std::string& group) {
+    return group != s.group.name && failover::is_running(s.tree, group, s.now.members);
+  };
+  return std::ranges::any_of(s.resources, serves) ||
+         (!s.links.leader.empty() &&
+          (runs(s.links.leader) ||
+           std::ranges::any_of(s.now.relations().of(s.links.leader).followers, runs)));
+}
+
+// The resources whose failure concerns the group.
+std::vector<std::string> failed_resources(const Subject& s) {
+  std::vector<std::string> failed = s.resources;
+  std::erase_if(failed, [&](const std::string& name) {
+    return !is_in(name, s.group.failed_resources) &&
+           (resource_state(s.tree, name) != ResourceState::failed || failover::is_unproven(s.tree, name) ||
+            failover::is_missing_half(s.tree, name));
+  });
+  return failed;
+}
+
+bool has_run_and_failed(const Subject& s, const std::vector<std::string>& failed_before) {
+  return std::ranges::any_of(s.resources, [&](const std::string& name) {
+    return resource_state(s.tree, name) == ResourceState::failed && !is_in(name, failed_before);
+  });
 }
 
 // The members that lack the storage or the network of the group.
@@ -79,11 +99,11 @@ void await_nodes(Subject& s, NodeSet awaited, NodeSet tried) {
 // Returns the pause before the next timed retry, or nothing if only an administrator may retry the group.
 std::optional<Duration> next_pause(const Subject& s) {
   std::optional<Duration> shortest;
-  for (const auto& name : s.resources) {
+  // A scheduler of an earlier release names no resource.
+  for (const auto& name : s.group.failed_resources.empty() ? s.resources : s.group.failed_resources) {
+    if (!is_in(name, s.resources)) return Duration();  // The failed resource is gone.
     const auto facts = failover::read_resource(s.tree, name);
-    const bool has_failed = is_in(name, s.group.failed_resources);
-    if (has_failed && facts.retry_period_ms == infinite) return std::nullopt;
-    if (!has_failed && !facts.retry_period_ms && !s.group.failed_resources.empty()) continue;
+    if (!s.group.failed_resources.empty() && facts.retry_period_ms == infinite) return std::nullopt;
     if (const auto pause = failover::retry_pause(facts, s.key.get(group::Retries)))
       shortest = std::min(shortest.value_or(*pause), *pause);
   }
@@ -111,6 +131,9 @@ bool retry_in_place(Subject& s, const std::string& why) {
 // None of these moves counts against FailoverThreshold. Each node is tried once, so the moves come to an end.
 bool return_failed_move(Subject& s) {
   if (!s.group.failover_wanted() || s.group.return_to.is_none()) return false;
+  if (const auto before = s.key.get(group::FailedBeforeMove);
+      !before.empty() && !has_run_and_failed(s, before))
+    return false;
   const auto leader = failover::read_group(s.tree, s.now.relations().placed_with(s.group.name));
   if (leader.owner != s.group.owner || leader.moving()) return false;  // The group follows its leader.
   const NodeSet tried = s.group.move_failed_on | leader.move_failed_on | NodeSet::of(s.group.owner);
@@ -143,20 +166,19 @@ bool return_failed_move(Subject& s) {
 
 bool answer_failover_request(Subject& s) {
   if (!s.group.failover_wanted()) return false;
-  std::vector<std::string> failed;
-  for (const auto& name : s.resources)
-    if (resource_state(s.tree, name) == ResourceState::failed && !failover::is_unproven(s.tree, name) &&
-        !failover::is_missing_half(s.tree, name))
-      failed.push_back(name);
-  // The failure of another resource says nothing about the nodes that were tried before.
-  const bool is_same_failure =
-      std::ranges::find_first_of(failed, s.key.get(group::FailedResources)) != failed.end();
-  const NodeSet here = NodeSet::of(s.group.owner),
-                tried = is_same_failure ? nodes_in(s, group::TriedOn) | here : here;
+  const std::vector<std::string> failed = failed_resources(s);
+  std::vector<std::string> earlier = s.key.get(group::FailedEarlier);
+  const size_t known = earlier.size();
+  std::ranges::copy_if(failed, std::back_inserter(earlier),
+                       [&](const auto& name) { return !is_in(name, earlier); });
+  // The attempts for other resources say nothing about a new failure.
+  const bool is_new = earlier.size() != known;
+  if (is_new) s.drop({group::Retries, group::RetriedOn});
+  const NodeSet here = NodeSet::of(s.group.owner), tried = is_new ? here : nodes_in(s, group::TriedOn) | here;
   const Admission admission = s.admit(MoveKind::failure, s.key.get(group::Retries) == 0 ? here : tried);
   const std::string cause = s.key.text(group::Reason, "a resource failed");
   s.rely_on(s.path, {group::FailoverRequested});
-  s.edit.set(s.path, group::FailedResources, failed);
+  s.edit.set(s.path, group::FailedResources, failed).set(s.path, group::FailedEarlier, earlier);
   if (admission) {
     set_nodes(s, group::TriedOn, tried);
     return fail_over(s, admission, fmt::format("{} on '{}'; {}", cause, s.owner_name(), admission.text));
@@ -167,7 +189,8 @@ bool answer_failover_request(Subject& s) {
       .set(s.path, group::FailedResourcesOf, s.now.wall_ms)
       .set(s.path, group::Reason,
            fmt::format("failed on '{}': {}; {}", s.owner_name(), cause, admission.text));
-  await_nodes(s, nodes_in(s, group::RetryAwaits) - here, tried);
+  // The earlier failure has used up the failovers of a group that was Failed already.
+  await_nodes(s, (s.group.failed ? node_ids(s.tree) : nodes_in(s, group::RetryAwaits)) - here, tried);
   s.decision.event = {"GROUP_STATE", "", "Failed", cause + "; " + admission.text};
   return s.propose(fmt::format("group '{}' has failed: {}; {}", s.group.name, cause, admission.text));
 }
@@ -213,6 +236,8 @@ bool retry(Subject& s) {
   if (((awaited & here) - members_not_ready(s)) == here)
     return retry_in_place(s, fmt::format(": node '{}' is ready for the group again", s.owner_name()));
   if (const Admission admission = s.admit(MoveKind::retry, (node_ids(s.tree) - awaited) | tried | here)) {
+    // The node counts as tried even if another group of the unit fails there first.
+    set_nodes(s, group::TriedOn, tried | NodeSet::of(admission.to));
     set_nodes(s, group::RetriedOn, nodes_in(s, group::RetriedOn) | NodeSet::of(admission.to));
     return fail_over(s, admission,
                      fmt::format("the group has failed on '{}', and is tried on node '{}'", s.owner_name(),
@@ -224,6 +249,10 @@ bool retry(Subject& s) {
     s.edit.set(s.path, group::Retries, s.key.get(group::Retries) + 1);
     set_nodes(s, group::RetryAwaits, node_ids(s.tree));
     s.drop({group::RetriedOn});
+    auto earlier = s.key.get(group::FailedEarlier);
+    std::erase_if(earlier,
+                  [&](const auto& name) { return resource_state(s.tree, name) == ResourceState::online; });
+    s.edit.set(s.path, group::FailedEarlier, earlier);
     if (!unit_still_serves(s)) s.drop({group::TriedOn});
     return retry_in_place(s, " after RetryPeriodOnFailure");
   }

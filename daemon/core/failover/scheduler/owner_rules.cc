@@ -9,6 +9,7 @@
 #include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/retries.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core::rules {
@@ -31,8 +32,7 @@ void supervise_move(Subject& s, NodeId to, bool is_planned) {
   if (!s.links.leader.empty())
     is_planned = is_planned && !has_failed_here && failover::has_run(s.tree, s.group.name) &&
                  (!leader.return_to.is_none() || failover::is_move_planned(s.tree, leader));
-  if (!is_planned || to == s.group.owner || s.group.failed || !failover::supervises_changes(s.tree, to))
-    return;
+  if (!is_planned || to == s.group.owner || !failover::supervises_changes(s.tree, to)) return;
 
   std::vector<std::string> failed;
   bool has_started = false;
@@ -40,7 +40,9 @@ void supervise_move(Subject& s, NodeId to, bool is_planned) {
     const Tree::Key& key = s.tree.key(resource_path(name));
     has_started = has_started || key.get(resource::StateGeneration) == s.group.generation;
     const bool never_ran = failover::is_unproven(s.tree, name) && key.find(resource::OnlineMs) == nullptr;
-    if (never_ran || resource_state(s.tree, name) == ResourceState::failed) failed.push_back(name);
+    if (never_ran || resource_state(s.tree, name) == ResourceState::failed ||
+        failover::is_kept_down(s.tree, s.group, name))
+      failed.push_back(name);
   }
   if (!has_started || !s.is_wanted) return;
   s.edit.set(s.path, group::ReturnTo, s.group.owner.value)

@@ -17,7 +17,8 @@ using Items = std::vector<std::string>;
 class Decisions : public ::testing::Test {
  protected:
   Decisions() {
-    for (uint64_t id = 1; id <= 3; ++id) commit(Edit().set(node_path(NodeId{id}), node::Name, "n" + std::to_string(id)));
+    for (uint64_t id = 1; id <= 3; ++id)
+      commit(Edit().set(node_path(NodeId{id}), node::Name, "n" + std::to_string(id)));
     commit(Edit().set("cluster", cluster::FunctionalLevel, 5));
     add("g");
   }
@@ -27,16 +28,24 @@ class Decisions : public ::testing::Test {
     tree.apply(edit.done(), Sequence{++sequence});
   }
   void add(const std::string& name) {
-    commit(Edit().set(group_path(name), group::Owner, 1).set(group_path(name), group::Generation, 1).set(group_path(name), group::PersistentState, true));
+    commit(Edit()
+               .set(group_path(name), group::Owner, 1)
+               .set(group_path(name), group::Generation, 1)
+               .set(group_path(name), group::PersistentState, true));
     add_resource(name, name);
   }
   void add_resource(const std::string& name, const std::string& group) {
-    commit(Edit().set(resource_path(name), resource::Group, group).set(resource_path(name), resource::Type, "generic-program"));
+    commit(Edit()
+               .set(resource_path(name), resource::Group, group)
+               .set(resource_path(name), resource::Type, "generic-program"));
     report(name, ResourceState::online);
   }
   void report(const std::string& name, ResourceState state) {
-    const uint64_t generation = tree.get(group_path(tree.get(resource_path(name), resource::Group)), group::Generation);
-    commit(Edit().set(resource_path(name), resource::State, static_cast<uint64_t>(state)).set(resource_path(name), resource::StateGeneration, generation));
+    const uint64_t generation =
+        tree.get(group_path(tree.get(resource_path(name), resource::Group)), group::Generation);
+    commit(Edit()
+               .set(resource_path(name), resource::State, static_cast<uint64_t>(state))
+               .set(resource_path(name), resource::StateGeneration, generation));
   }
   Situation now() const { return Situation({tree, members, wall_ms}); }
   uint64_t value(const NumberField& field) const { return tree.get("groups/g", field); }
@@ -49,7 +58,8 @@ class Decisions : public ::testing::Test {
       if (group.moving()) {
         commit(Edit().set("groups/g", group::ReleasedGeneration, group.generation));
       } else {
-        for (const auto& name : tree.resources_of("g")) report(name, name == "g" ? ResourceState::failed : ResourceState::online);
+        for (const auto& name : tree.resources_of("g"))
+          report(name, name == "g" ? ResourceState::failed : ResourceState::online);
         if (!group.failed) commit(Edit().set("groups/g", group::FailoverRequested, group.generation));
       }
       const Decision decision = decide(now(), "g");
@@ -116,9 +126,34 @@ TEST_F(Decisions, AServiceThatWorksIsNotMovedInCircles) {
   EXPECT_EQ(value(group::Retries), 48U);
 }
 
+TEST_F(Decisions, ANewFailureInAFailedGroupGetsItsOwnFailover) {
+  add_resource("database", "g");
+  play_failures();
+  report("database", ResourceState::failed);
+  commit(Edit().set("groups/g", group::FailoverRequested, value(group::Generation)));
+  commit(decide(now(), "g").edit);
+  EXPECT_FALSE(decide(now(), "g").destinations.empty());
+}
+
+TEST_F(Decisions, DeletingTheFailedResourceEndsTheFailure) {
+  add_resource("database", "g");
+  play_failures();
+  commit(Edit().remove("resources/g"));
+  commit(decide(now(), "g").edit);
+  EXPECT_FALSE(tree.get("groups/g", group::Failed));
+}
+
+TEST_F(Decisions, OnlyTheFailedResourceSetsThePause) {
+  add_resource("database", "g");
+  commit(Edit().set("resources/database", resource::RetryPeriodOnFailure, 1000));
+  play_failures();
+  EXPECT_EQ(decide(now(), "g").again_after, Duration::seconds(60));
+}
+
 TEST_F(Decisions, AFollowerInMaintenanceBlocksOnlyPlannedMoves) {
   add("follower");
-  commit(Edit().set("groups/follower", group::SameNodeAs, "g").set("groups/follower", group::Maintenance, true));
+  commit(
+      Edit().set("groups/follower", group::SameNodeAs, "g").set("groups/follower", group::Maintenance, true));
   const NodeSet owner = NodeSet::of(NodeId{1});
   for (const MoveKind kind : {MoveKind::drain, MoveKind::command, MoveKind::failback, MoveKind::separation})
     EXPECT_THAT(admit(now(), {kind, "g", owner}).text, HasSubstr("is in maintenance"));
