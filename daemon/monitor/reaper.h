@@ -5,8 +5,8 @@
 
 namespace holdfast::monitor {
 
-// Collects zombies that nobody has waited for in 10 s. Plug-ins wait for their own children within that time;
-// what is left then are strays.
+// Reaps children that have been zombies for 10 s. A plug-in that needs the exit status or the process id for
+// longer keeps a pidfd of its child open.
 void reap_strays(Instant now);
 
 }  // namespace holdfast::monitor

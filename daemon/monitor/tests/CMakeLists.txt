@@ -25,7 +25,7 @@ target_compile_definitions(holdfast_monitor_harness PUBLIC
   MONITOR_PROGRAM="$<TARGET_FILE:holdfast-monitor>" TEST_PLUGINS="${test_plugins}"
   REAL_PLUGINS="${HOLDFAST_PLUGIN_OUTPUT_DIRECTORY}")
 
-holdfast_test(monitor_test THREADED SOURCES monitor_test.cc failure_test.cc lease_test.cc ending_test.cc deadlock_test.cc plugin_test.cc start_queue_test.cc sweep_file_test.cc sweep_test.cc LINK holdfast_monitor_harness holdfast_monitor_sweep TIMEOUT 120
+holdfast_test(monitor_test THREADED SOURCES monitor_test.cc failure_test.cc lease_test.cc ending_test.cc deadlock_test.cc plugin_test.cc reaper_test.cc start_queue_test.cc sweep_file_test.cc sweep_test.cc LINK holdfast_monitor_harness holdfast_monitor_sweep TIMEOUT 120
   DEPENDS holdfast-monitor ${test_plugin_targets})
 add_library(no-address-delete MODULE no_address_delete.c)
 set_target_properties(no-address-delete PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${test_plugins}/preload)

@@ -149,9 +149,11 @@ class GenericProgram : public sdk::Instance {
     std::lock_guard lock(mutex_);
     siginfo_t info{};
     if (tree_.leader == 0) return fail(ErrorCode::not_found, "The program is not running.");
-    // WNOWAIT: the number must stay taken until the group has been killed.
-    if (waitid(P_PID, static_cast<id_t>(tree_.leader), &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
-        info.si_pid != 0)
+    // The process id must stay in use until the group has been killed. WNOWAIT and pidfd_ ensure that.
+    if (waitid(P_PID, static_cast<id_t>(tree_.leader), &info, WEXITED | WNOHANG | WNOWAIT) != 0)
+      return fail(ErrorCode::not_found,
+                  fmt::format("{} (process {}) has exited.", settings_.argv[0], tree_.leader));
+    if (info.si_pid != 0)
       return fail(ErrorCode::not_found, settings_.argv[0] + " (process " + std::to_string(tree_.leader) +
                                             ") " + how_it_ended(info) + ".");
     if (outside_) warning_.tell(host_, *outside_);
