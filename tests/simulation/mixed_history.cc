@@ -149,6 +149,7 @@ class MixedHistory final : public Driver {
     for (int node = 1; node <= world_.nodes(); ++node)
       if (!world_.machine(node).cannot_stop.empty()) {  // The watchdog or another node may reset it.
         undisturbed_.causes.nodes.insert(node);
+        undisturbed_.causes.has_silent_node = true;
         phase_.has_fault = true;
       }
     undisturbed_.causes.nodes.insert(stopped_.begin(), stopped_.end());
@@ -486,6 +487,7 @@ class MixedHistory final : public Driver {
   bool play_local_fault(const std::string& verb, int node, const std::string& step) {
     constexpr std::string_view stop_programs[] = {"power-off", "panic", "kill",     "kill-all",
                                                   "restart",   "break", "shutdown", "kill-monitor"};
+    constexpr std::string_view silence_node[] = {"power-off", "panic", "kill", "kill-all"};
     constexpr std::string_view others[] = {"unhealthy", "healthy",     "link-down", "uplink-dead",
                                            "link-up",   "cannot-stop", "can-stop"};
     if (node < 1 || node > world_.nodes() || (!is_in(verb, stop_programs) && !is_in(verb, others)))
@@ -498,6 +500,7 @@ class MixedHistory final : public Driver {
     }
     UndisturbedRule::Causes& causes = undisturbed_.causes;
     if (is_in(verb, stop_programs)) causes.nodes.insert(node);
+    if (is_in(verb, silence_node)) causes.has_silent_node = true;
     if (verb.ends_with("healthy")) undisturbed_.set_unhealthy(node, verb == "unhealthy");
     if (verb.find("link") != std::string::npos) undisturbed_.set_unreachable(node, verb != "link-up");
     if (verb == "shutdown") stopped_.insert(node);

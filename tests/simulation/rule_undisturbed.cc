@@ -125,18 +125,18 @@ void UndisturbedRule::add_lasting_causes() {
   }
 }
 
-std::string UndisturbedRule::kind_of_stop(const Group& group, const Resource& resource) const {
-  const bool needs_agent = std::ranges::any_of(group.resources, [&](const Resource& other) {
-    return other.is_agent && (&other == &resource || resource.providers.contains(other.name));
-  });
-  if (needs_agent && !causes.nodes.empty() && services_.has_short_heartbeat())
-    return "with a short heartbeat interval, an agent stops when another node fails";
-  const auto has_just_joined = [&](int node) {
-    return services_.is_up(node) && !services_.is_draining(node) &&
-           services_.uptime(node) < Duration::seconds(1);
-  };
-  if (needs_agent && std::ranges::any_of(causes.nodes, has_just_joined))
-    return "an agent stops when a failed node joins again at once";
+// A lease can end LeaseMarginMs - HeartbeatIntervalMs after a failure is detected, and I3 forbids its renewal
+// during the regroup. An agent that cannot be frozen must then stop.
+void UndisturbedRule::add_expired_agents(const Group& group, const Resource& resource) {
+  if (!causes.has_silent_node || services_.has_margin_for_regroup()) return;
+  for (const Resource& other : group.resources)
+    if (other.is_agent && (&other == &resource || resource.providers.contains(other.name))) {
+      causes.resources.insert(other.name);
+      causes.failed_resources.insert(other.name);
+    }
+}
+
+std::string UndisturbedRule::kind_of_stop(const Group& group) const {
   for (const Group* other : services_.related(group)) {
     if (other->leader.empty()) continue;
     const int leader_node = services_.root(*other).owner;
@@ -150,10 +150,11 @@ std::string UndisturbedRule::kind_of_stop(const Group& group, const Resource& re
 
 void UndisturbedRule::check_stop(const Group& group, const Resource& resource, int node) {
   if (causes.is_planned) check_stop_order(group, node);
+  add_expired_agents(group, resource);
   if (causes.nodes.contains(node) || is_concerned(&group) || is_concerned(resource)) return;
   // The stops that follow from this one would repeat the report.
   causes.is_everywhere = true;
-  report_("Undisturbed: " + kind_of_stop(group, resource), fmt::format("{} on node {}", resource.name, node));
+  report_("Undisturbed: " + kind_of_stop(group), fmt::format("{} on node {}", resource.name, node));
 }
 
 void UndisturbedRule::check_stop_order(const Group& group, int node) {

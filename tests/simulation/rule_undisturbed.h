@@ -24,6 +24,7 @@ class UndisturbedRule {
     std::set<std::string> groups, resources;
     std::set<std::string> failed_resources;
     std::map<std::string, int> first_owners;  // by group
+    bool has_silent_node = false;             // A node may have failed without notifying the others.
     bool changes_relations = false;           // The relations need not hold yet.
     bool is_planned = false;                  // The only event is a planned stop, so the order must be kept.
     int stopping_node = 0;                    // Set if that event stops a node.
@@ -56,7 +57,8 @@ class UndisturbedRule {
   bool is_concerned(const Resource& resource) const;
   bool is_concerned_by_others(const Group& group) const;
   void add_lasting_causes();
-  std::string kind_of_stop(const Group& group, const Resource& resource) const;
+  void add_expired_agents(const Group& group, const Resource& resource);
+  std::string kind_of_stop(const Group& group) const;
   void check_stop(const Group& group, const Resource& resource, int node);
   void check_stop_order(const Group& group, int node);
   void check_requirements(const Group& group, int node) const;

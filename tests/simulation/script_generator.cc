@@ -230,7 +230,9 @@ class Generator {
 
   void set_up() {
     std::string settings = "GroupDependencyTimeout=30 ClusterGroupWaitDelay=20";
-    if (random_.chance(80)) settings += " HeartbeatIntervalMs=300 LeaseMarginMs=300";
+    // With the smallest margin, the failure of another node may stop an agent.
+    if (const uint64_t percent = random_.below(100); percent < 80)
+      settings += fmt::format(" HeartbeatIntervalMs=300 LeaseMarginMs={}", percent < 20 ? 300 : 400);
     if (uses(Feature::classes, 60)) settings += " ClusterEnforcedAntiAffinity=1";
     if (random_.chance(15)) settings += " DrainOnShutdown=0";
     if (has("watchdogs") && random_.chance(65)) {

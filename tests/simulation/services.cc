@@ -168,7 +168,8 @@ void Services::refresh() {
     if (!key.list("Unreachable").empty()) unready_.insert(node);
   }
   enforces_classes_ = tree.number("cluster", "ClusterEnforcedAntiAffinity") != 0;
-  has_short_heartbeat_ = tree.number("cluster", "HeartbeatIntervalMs", UINT64_MAX) <= 300;
+  has_margin_for_regroup_ =
+      tree.number("cluster", "LeaseMarginMs", 300) >= tree.number("cluster", "HeartbeatIntervalMs", 100) + 30;
   configured_nodes_ = static_cast<int>(tree.children("nodes").size());
   const auto seconds = [&](std::string_view name, uint64_t fallback) {
     return Duration::seconds(static_cast<int64_t>(tree.number("cluster", name, fallback)));

@@ -89,7 +89,8 @@ class Services {
   bool is_stopping(int node) const { return stopping_.contains(node); }
   bool is_draining(int node) const { return draining_.contains(node); }
   bool has_readiness_problem(int node) const { return unready_.contains(node); }
-  bool has_short_heartbeat() const { return has_short_heartbeat_; }
+  // False if the timing breaks the caution on LeaseMarginMs in docs/reference/TIMING.md.
+  bool has_margin_for_regroup() const { return has_margin_for_regroup_; }
   int configured_nodes() const { return configured_nodes_; }
   // The time since the node joined or its drain ended, or zero while it is down or drained.
   Duration uptime(int node) const;
@@ -122,7 +123,7 @@ class Services {
   std::set<int> paused_, draining_, stopping_, quarantined_, unready_;
   std::map<int, Instant> up_since_;
   int configured_nodes_ = 0;
-  bool enforces_classes_ = false, has_short_heartbeat_ = false;
+  bool enforces_classes_ = false, has_margin_for_regroup_ = true;
   Duration cold_start_wait_, dependency_timeout_;
 };
 

@@ -157,7 +157,16 @@ bool Membership::on_heartbeat(NodeId from, Incarnation incarnation, int network,
   if (from == self_ || from.is_none() || from.value > nodes_max ||
       common_version(hb.version_min(), hb.version_max()) == 0)
     return false;
+  const auto has_installed = [&](const auto& member) {
+    const auto peer = peers_.find(member.first);
+    return member.first == self_ ||
+           (peer != peers_.end() && peer->second.heartbeat_epoch == view_.epoch.value);
+  };
+  const bool is_awaited = phase_ == Phase::member && peers_[from].heartbeat_epoch != view_.epoch.value &&
+                          view_.contains(from, incarnation);
   if (!note_peer(peers_[from], incarnation, network, hb, received_at)) return false;
+  // No lease was renewed during the regroup, so the first echoes of a view must not wait for the interval.
+  if (is_awaited && std::ranges::all_of(view_.members, has_installed)) next_heartbeat_ = now;
   switch (phase_) {
     case Phase::joining:
     case Phase::forming:
@@ -429,6 +438,8 @@ void Membership::install(const View& view, Instant now) {
     for (const auto& [id, incarnation] : regroup_->joiners)
       joiners_missing = joiners_missing || !view.contains(id, incarnation);
   if (joiners_missing) join_blocked_until_ = now + join_pause;
+  // A failure uses up most of each lease, and a join would stop the echoes again before the renewal.
+  if (!removed.empty()) join_blocked_until_ = std::max(join_blocked_until_, now + echo_age_max(timing_));
   view_ = view;
   highest_promise_ = std::max(highest_promise_, view.epoch.value);
   regroup_.reset();
