@@ -50,6 +50,8 @@ struct NodeConfig {
     int timeout_s = 60;
   } watchdog;
 
+  bool repeat_logins = true;  // see service/logins/storage_logins.h
+
   // authority.pem node.pem node.key checkpoint.key; authority.key on two nodes
   std::string tls_dir = "/etc/holdfast/tls";
   std::string state_dir = "/var/lib/holdfast";

@@ -104,6 +104,14 @@ class Reader {
     return **node->as_integer();
   }
 
+  bool flag(const toml::table& table, const char* name, bool fallback) {
+    const toml::node* node = table.get(name);
+    if (!node) return fallback;
+    if (node->is_boolean()) return **node->as_boolean();
+    reject(node, fmt::format("option '{}' must be true or false, found {}", name, toml_spelling(*node)));
+    return fallback;
+  }
+
   // In seconds, which may be left out.
   int64_t seconds(const toml::table& table, const char* name, int64_t fallback, int64_t low, int64_t high) {
     const toml::node* node = table.get(name);
@@ -284,6 +292,13 @@ void read_watchdog(Reader& r, const toml::table& root, NodeConfig& c) {
   c.watchdog.timeout_s = static_cast<int>(r.seconds(*t, "timeout", c.watchdog.timeout_s, 10, 600));
 }
 
+void read_storage(Reader& r, const toml::table& root, NodeConfig& c) {
+  auto* t = r.section(root, "storage", false);
+  if (!t) return;
+  r.only_known(*t, "storage", {"repeat_logins"});
+  c.repeat_logins = r.flag(*t, "repeat_logins", c.repeat_logins);
+}
+
 void read_paths(Reader& r, const toml::table& root, NodeConfig& c) {
   if (auto* t = r.section(root, "paths", false)) {
     r.only_known(*t, "paths", {"tls", "state", "runtime", "plugins", "monitor"});
@@ -317,12 +332,14 @@ Result<NodeConfig> parse_node_config(std::string_view text, const std::string& n
   HOLDFAST_TRY(const toml::table root, parse_toml(text, name_for_errors));
   Reader r(name_for_errors);
   NodeConfig c;
-  r.only_known(root, "", {"cluster", "node", "network", "peer", "quorum", "watchdog", "paths", "log"});
+  r.only_known(root, "",
+               {"cluster", "node", "network", "peer", "quorum", "watchdog", "storage", "paths", "log"});
   read_identity(r, root, c);
   read_networks(r, root, c);
   read_peers(r, root, c);
   read_quorum(r, root, c);
   read_watchdog(r, root, c);
+  read_storage(r, root, c);
   read_paths(r, root, c);
   if (r.error()) return fail(*r.error());
   return c;

@@ -46,6 +46,8 @@ std::string to_toml(const NodeConfig& c) {
   if (!c.quorum.initiator_name.empty()) out += line("initiator_name", quoted(c.quorum.initiator_name));
   out += "\n[watchdog]\n" + line("device", quoted(c.watchdog.device)) +
          line("timeout", std::to_string(c.watchdog.timeout_s));
+  // Releases before 0.4 refuse this section.
+  if (!c.repeat_logins) out += "\n[storage]\n" + line("repeat_logins", "false");
   out += "\n[paths]\n" + line("tls", quoted(c.tls_dir)) + line("state", quoted(c.state_dir)) +
          line("runtime", quoted(c.runtime_dir)) + line("plugins", quoted(c.plugin_dirs));
   // Scripts expect this line. Every release has the path of the link, so the file also works after a

@@ -5,7 +5,7 @@ holdfast_library(holdfast_transport DIRECTORIES transport transport/wire LINK ho
 holdfast_library(holdfast_monitors DIRECTORIES monitors LINK holdfast_runtime)
 holdfast_library(holdfast_api DIRECTORIES api certificates LINK holdfast_runtime holdfast_transport holdfast_replica holdfast_check_node)
 holdfast_library(holdfast_tickle DIRECTORIES tickle LINK holdfast_core holdfast_journal holdfast_netaddr)
-holdfast_library(holdfast_service DIRECTORIES . host LINK holdfast_api holdfast_monitors holdfast_names holdfast_tickle)
+holdfast_library(holdfast_service DIRECTORIES . host logins LINK holdfast_api holdfast_monitors holdfast_names holdfast_tickle)
 # This source replaces functions of the C++ library, which must not be inlined into their callers.
 set_source_files_properties(host/own_heap.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
@@ -18,6 +18,8 @@ if(BUILD_TESTING)
   holdfast_test(renewal_test THREADED SOURCES ../main/openssl_at_exit.cc tests/renewal_test.cc LINK holdfast_api)
   holdfast_test(tickle_test DIRECTORIES tickle/tests LINK holdfast_tickle)
   holdfast_test(crash_pause_test SOURCES host/crash_pause.cc tests/crash_pause_test.cc LINK holdfast_base)
+  holdfast_test(storage_logins_test THREADED DIRECTORIES logins logins/tests
+    LINK holdfast_journal)
   holdfast_test(stall_watch_test THREADED SOURCES host/stall_watch.cc tests/stall_watch_test.cc LINK holdfast_base)
   target_link_options(stall_watch_test PRIVATE LINKER:--wrap=epoll_wait)
   if(NOT HOLDFAST_SANITIZE)

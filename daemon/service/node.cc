@@ -107,19 +107,14 @@ Node::Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials&
           io, runtime_, credentials, grant_, [this](const auto& key) { certificates_.accept_ca_key(key); },
           [this](api::Event event) { api_.publish(std::move(event)); }),
       certificates_(io, runtime_, credentials, network_.transport(), seal_, preflight_),
-      api_(io, runtime_, seal_, preflight_,
-           [this] {
-             auto counters = network_.transport().counters();
-             counters["certificate-ends"] = static_cast<uint64_t>(certificates_.expires_unix());
-             counters["client-connections"] = network_.tickle_acks().stored_count();
-             return counters;
-           }),
+      api_(io, runtime_, seal_, preflight_, [this] { return host_status(); }),
       dns_cleanup_(io, runtime_.config().state_dir,
                    [post = poster()](auto change, auto cause, auto done) {
                      post(core::TransactionAsked{std::move(change), std::move(cause), std::move(done)});
                    }),
       prober_(runtime_.config().node_name, poster()),
       fence_runner_(poster()),
+      logins_(loop_),
       sampler_("sampler", io),
       timer_(io) {}
 
@@ -128,6 +123,24 @@ std::function<void(core::Event)> Node::poster() {
   return [this, loop = loop_](core::Event event) {
     loop.post([this, event = std::move(event)]() mutable { runtime_.deliver(std::move(event)); });
   };
+}
+
+api::Status Node::host_status() {
+  auto counters = network_.transport().counters();
+  counters["certificate-ends"] = static_cast<uint64_t>(certificates_.expires_unix());
+  counters["client-connections"] = network_.tickle_acks().stored_count();
+  api::Status status;
+  for (const auto& [name, value] : counters) {
+    auto* counter = status.add_counters();
+    counter->set_name(name);
+    counter->set_value(value);
+  }
+  const std::string& node = runtime_.config().node_name;
+  for (const auto& problem : logins_.problems(uptime_now()))
+    core::warn(
+        &status, core::warning::login_failed, {.node = node},
+        fmt::format("node '{}' {}. holdfastd keeps trying. Check the array and its network", node, problem));
+  return status;
 }
 
 Status Node::start(FailedStopsByDirectory left) {
@@ -167,6 +180,10 @@ void Node::sample(ApiService::Snapshot tree, Sequence sequence) {
   sampler_.run(std::move(measure), [this](auto measured) {
     HostSampler::Sample& sample = measured.first;
     runtime_.deliver(core::LoadSampled{sample.load});
+    if (sample.may_log_in && !runtime_.core().leaving())
+      logins_.update(sample.absent_disk, uptime_now());
+    else
+      logins_.cancel();
     if (sample.probes) prober_.set_plan(std::move(*sample.probes));
     if (runtime_.core().takes_part())
       runtime_.deliver(core::ReadinessChecked{

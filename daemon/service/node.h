@@ -8,6 +8,7 @@
 #include "service/host/host_sampler.h"
 #include "service/host/name_keeper.h"
 #include "service/host/stall_watch.h"
+#include "service/logins/storage_logins.h"
 #include "service/monitors/monitor_processes.h"
 #include "service/peer_network.h"
 #include "service/quorum_disk/quorum_disks.h"
@@ -30,6 +31,7 @@ class Node final : private MachinePort, private StepObserver {
 
  private:
   std::function<void(core::Event)> poster();
+  api::Status host_status();
   void poll();
   void sample(ApiService::Snapshot tree, Sequence sequence);
   void compare_clocks(uint64_t owner_ms);
@@ -60,6 +62,7 @@ class Node final : private MachinePort, private StepObserver {
   NameKeeper dns_cleanup_;
   ConnectivityProber prober_;
   FenceRunner fence_runner_;
+  StorageLogins logins_;
 
   Background sampler_;
   const std::shared_ptr<HostSampler> host_ = std::make_shared<HostSampler>();  // used on that thread

@@ -271,6 +271,14 @@ TEST(NodeConfig, AnotherQuorumLeavesTheRestAlone) {
             "\"info\"\n");
 }
 
+TEST(NodeConfig, TheStorageSectionIsWrittenOnlyIfItIsNeeded) {
+  EXPECT_EQ(to_toml(*parse_node_config(good, "f")).find("[storage]"), std::string::npos);
+  const auto off = parse_node_config(good + "\n[storage]\nrepeat_logins = false\n", "f");
+  ASSERT_TRUE(off) << off.error().text();
+  EXPECT_FALSE(parse_node_config(to_toml(*off), "f")->repeat_logins);
+  EXPECT_FALSE(parse_node_config(good + "\n[storage]\nrepeat_logins = \"no\"\n", "f"));
+}
+
 TEST(NodeConfig, ATimeMayHaveAUnit) {
   const auto with = [](const std::string& timeout) {
     return parse_node_config(good + "\n[watchdog]\ntimeout = " + timeout + "\n", "f");

@@ -6,25 +6,13 @@
 #include "model/database/refusal.h"
 
 namespace holdfast {
-namespace {
-
-void add_counters(const ApiService::Counters& counters, api::Response* response) {
-  if (!response->has_status()) return;
-  for (const auto& [name, value] : counters) {
-    auto* c = response->mutable_status()->add_counters();
-    c->set_name(name);
-    c->set_value(value);
-  }
-}
-
-}  // namespace
 
 ApiService::ApiService(asio::io_context& io, NodeRuntime& runtime, BoundarySeal& seal,
-                       NodePreflight& preflight, std::function<Counters()> counters)
+                       NodePreflight& preflight, std::function<api::Status()> host_status)
     : runtime_(runtime),
       seal_(seal),
       preflight_(preflight),
-      counters_(std::move(counters)),
+      host_status_(std::move(host_status)),
       loop_(io),
       disk_finder_(io, default_disk_initiator(runtime.config().node_name),
                    [this](core::ApiRequested asked) { runtime_.deliver(std::move(asked)); }),
@@ -110,7 +98,7 @@ void ApiService::poll() {
 }
 
 void ApiService::answer(uint64_t client, api::Response response) {
-  if (response.has_status()) add_counters(counters_(), &response);
+  if (response.has_status()) response.mutable_status()->MergeFrom(host_status_());
   if (!response.has_files()) return socket_.send(client, response);
   const uint64_t id = response.id();
   seal_.open(std::move(response), [this, client, id](Result<api::Response> opened) {
@@ -120,10 +108,10 @@ void ApiService::answer(uint64_t client, api::Response response) {
 }
 
 void ApiService::ask(core::Output::Question question) {
-  question.answer = [answer = std::move(question.answer), counters = counters_()](const auto& tree,
-                                                                                  const auto& events) {
+  question.answer = [answer = std::move(question.answer), host = host_status_()](const auto& tree,
+                                                                                 const auto& events) {
     api::Response response = answer(tree, events);
-    add_counters(counters, &response);
+    if (response.has_status()) response.mutable_status()->MergeFrom(host);
     return response;
   };
   readers_.ask(std::move(question));

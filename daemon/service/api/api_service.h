@@ -1,6 +1,5 @@
 // Serves clients. Passes their requests to the core, except those that need the local machine.
 #pragma once
-#include <map>
 #include "check/node/preflight.h"
 #include "service/api/api_socket.h"
 #include "service/api/boundary_seal.h"
@@ -12,10 +11,9 @@ namespace holdfast {
 
 class ApiService final : public ClientPort {
  public:
-  // Figures for the status that only the transport and the certificates know.
-  using Counters = std::map<std::string, uint64_t>;
+  // `host_status` returns the counters and warnings that the core does not know.
   ApiService(asio::io_context& io, NodeRuntime& runtime, BoundarySeal& seal, NodePreflight& preflight,
-             std::function<Counters()> counters);
+             std::function<api::Status()> host_status);
   ~ApiService() override { loop_.close(); }
 
   Status start(Transport& transport);
@@ -44,7 +42,7 @@ class ApiService final : public ClientPort {
   NodeRuntime& runtime_;
   BoundarySeal& seal_;
   NodePreflight& preflight_;
-  const std::function<Counters()> counters_;
+  const std::function<api::Status()> host_status_;
   LoopQueue loop_;
   WorkerThread fencing_tests_{"fencing test"};
   DiskFinder disk_finder_;

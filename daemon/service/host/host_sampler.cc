@@ -1,10 +1,15 @@
 #include "service/host/host_sampler.h"
 #include <utility>
+#include "base/disk_identity.h"
 #include "base/time/clock.h"
 #include "check/node/preflight.h"
 #include "check/node/reachability.h"
+#include "iscsi/block/disk.h"
+#include "iscsi/block/disk_name.h"
 #include "model/properties/fields.h"
+#include "model/state/disks.h"
 #include "model/state/facts.h"
+#include "storage/replica/replica.h"
 
 namespace holdfast {
 namespace {
@@ -28,7 +33,34 @@ HostSampler::Sample HostSampler::sample(const core::Tree& tree, Sequence sequenc
   if (is_outdated || has_disks_) last_.unreachable = out_of_reach(tree);
   Sample out = last_;
   if (is_outdated) out.probes = plan_probes(tree, config);
+  if (config.repeat_logins && is_started_by_boot_) find_absent_disk(tree, config, &out);
   return out;
+}
+
+void HostSampler::find_absent_disk(const core::Tree& tree, const NodeConfig& config, Sample* sample) {
+  // Without a usable replica, the node knows only its quorum disk. Node::Node() reports a damaged file.
+  if (tree.exists("nodes"))
+    replica_.reset();
+  else if (!replica_)
+    replica_ = Replica::load_tree(config.replica_path()).value_or(core::Tree());
+  const core::Tree& known = replica_ ? *replica_ : tree;
+  // Only a cluster with a quorum can record the end of a maintenance, so compare the time.
+  sample->may_log_in =
+      known.get(core::node_path(config.node), core::node::MaintenanceUntil) <= wall_clock_ms();
+  if (!sample->may_log_in) return;
+  if (config.quorum.kind == "lun" && !is_lun_url(config.quorum.device)) {
+    const auto identity = disk::identify(config.quorum.device);
+    const auto device = identity.and_then([](const auto& name) { return disk::find_paths(name); });
+    if (device ? device->working == 0 : device.error().code == ErrorCode::not_found) {
+      sample->absent_disk = "the quorum disk";
+      return;
+    }
+  }
+  for (const auto& [resource, why] : replica_ ? out_of_reach(known) : sample->unreachable)
+    if (!core::disk_of(known, resource).empty() && core::may_own(known, resource, config.node_name)) {
+      sample->absent_disk = fmt::format("the disk of '{}'", resource);
+      return;
+    }
 }
 
 // Without a watcher, every sample is complete.

@@ -8,6 +8,7 @@
 #include "netaddr/netlink.h"
 #include "service/host/load.h"
 #include "service/host/probe_plan.h"
+#include "service/logins/boot_logins.h"
 
 namespace holdfast {
 
@@ -19,12 +20,15 @@ class HostSampler {
     std::vector<core::ReadinessProblem> unreachable;
     uint64_t fingerprint = 0;         // see NodePreflight::fingerprint_of()
     std::optional<ProbePlan> probes;  // absent if the last plan still applies
+    bool may_log_in = false;          // see storage_logins.h
+    std::string absent_disk;          // "the quorum disk"; only set with `may_log_in`
   };
   // `sequence` is the newest update in `tree`.
   Sample sample(const core::Tree& tree, Sequence sequence, const NodeConfig& config);
 
  private:
   bool has_network_changed();
+  void find_absent_disk(const core::Tree& tree, const NodeConfig& config, Sample* sample);
 
   LoadSampler load_;
   std::unique_ptr<netaddr::Watcher> network_;
@@ -32,6 +36,8 @@ class HostSampler {
   Sequence sequence_;
   bool has_disks_ = false;
   Instant expires_;
+  std::optional<core::Tree> replica_;  // until the node has the database
+  const bool is_started_by_boot_ = is_started_by_boot();
 };
 
 }  // namespace holdfast
