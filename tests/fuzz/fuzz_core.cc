@@ -200,6 +200,13 @@ wire::Peer message(Input& in, CoreWorld& w) {
       break;
     }
     default:
+      if (in.flag()) break;  // no body
+      m.mutable_live_report()->set_sequence(sequence(in, w));
+      for (uint64_t n = in.below(4); n > 0; --n) {
+        auto* resource = m.mutable_live_report()->add_resources();
+        resource->set_name(message_text(in));
+        resource->set_state(in.byte());
+      }
       break;
   }
   return m;

@@ -140,7 +140,7 @@ bool ApiHandler::may_ask(const ApiRequested& e) {
     return refuse(ErrorCode::not_member,
                   fmt::format("Cannot serve the request: this node is not in the cluster ({}: {})",
                               core.phase_text(), core.phase_reason()),
-                  "Use another node, or wait until this node has joined");
+                  "Use another node, or show why this node has not joined with: holdfast cluster status");
   return true;
 }
 
@@ -184,16 +184,18 @@ void ApiHandler::status(const ApiRequested& e) {
     return answer(e.client, std::move(r));
   }
   core.fill_runtime(&present);
-  answer_elsewhere(
-      e, [present = std::move(present), members = core.membership().view().set(), self = core.config().self,
-          owner = core.membership().view().owner, all = e.asker.administrator,
-          properties = !e.request.status().overview()](const Tree& tree, const auto&) {
-        api::Response r;
-        fill_status(tree, members, self, owner, properties, r.mutable_status());
-        if (!all) hide_secrets(r.mutable_status());
-        add_present(present, r.mutable_status());
-        return r;
-      });
+  answer_elsewhere(e, [present = std::move(present), members = core.membership().view().set(),
+                       self = core.config().self, owner = core.membership().view().owner,
+                       all = e.asker.administrator, properties = !e.request.status().overview(),
+                       live = core.live_view()](const Tree& tree, const auto&) {
+    api::Response r;
+    const auto overlay = live.overlay(tree);
+    fill_status(overlay ? *overlay : tree, members, self, owner, properties, r.mutable_status());
+    live.mark_unknown(tree, r.mutable_status());
+    if (!all) hide_secrets(r.mutable_status());
+    add_present(present, r.mutable_status());
+    return r;
+  });
 }
 
 void ApiHandler::read_tree(const ApiRequested& e) {
@@ -225,12 +227,14 @@ void ApiHandler::explain_or_forecast(const ApiRequested& e) {
          "Use fewer commands, or run as root"});
   answer_elsewhere(e,
                    [request = e.request, who = e.who, members = around_.core.membership().view().set(),
-                    wall_ms = wall_ms_, loads = loads_now()](
+                    wall_ms = wall_ms_, loads = loads_now(), live = around_.core.live_view()](
                        const Tree& tree, const std::deque<api::Event>& remembered) -> Result<api::Response> {
-                     const ClusterContext around{tree, members, wall_ms, loads};
+                     const auto overlay = request.has_why() ? live.overlay(tree) : nullptr;
+                     const ClusterContext around{overlay ? *overlay : tree, members, wall_ms, loads};
                      api::Response r;
                      if (request.has_why()) {
                        HOLDFAST_TRY(*r.mutable_explanation(), explain(around, request.why(), remembered));
+                       live.mark_unknown(tree, r.mutable_explanation());
                      } else {
                        HOLDFAST_TRY(*r.mutable_forecast(), forecast(around, request.what_if(), who));
                      }

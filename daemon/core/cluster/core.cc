@@ -40,6 +40,8 @@ Core::Core(CoreConfig config)
       connectivity_(*this, membership_, config_.networks),
       fencing_(*this, config_.has_watchdog, promise_callbacks(),
                [this](FenceOrder order) { out_.fence = std::move(order); }),
+      live_reports_(config_.self, membership_, updates_, failover_,
+                    [this](NodeSet to, wire::Peer& message) { send_peers(to, message); }),
       api_handler_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); }, &out_}),
       configured_(read_configured()) {
   updates_.set_bulk_items(config_.bulk_items);
@@ -103,6 +105,7 @@ void Core::run_timers() {
   if (std::exchange(roster_due_, false)) offer_roster(connected_);
   continue_stopping();
   continue_leaving();
+  live_reports_.on_time(takes_part(), now_);
   api_handler_.on_time();
   extend_authority();
 }
@@ -168,6 +171,8 @@ void Core::handle(const MessageReceived& e) {
   if (!view.contains(e.from, e.incarnation)) return;
   if (m.epoch() == view.epoch.value) {
     if (m.has_checkpoint_put()) return checkpoints_.on_put(e.from, std::move(*m.mutable_checkpoint_put()));
+    if (m.has_live_report())
+      return live_reports_.on_report(e.from, e.incarnation, std::move(*m.mutable_live_report()), now_);
     updates_.on_message(e.from, std::move(m), now_);
   }
 }

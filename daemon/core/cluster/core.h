@@ -16,6 +16,7 @@
 #include "core/cluster/api_handler.h"
 #include "core/cluster/event.h"
 #include "core/cluster/lease_enforcement.h"
+#include "core/cluster/live_reports.h"
 #include "core/cluster/maintenance.h"
 #include "core/cluster/node_life.h"
 #include "core/cluster/output.h"
@@ -83,6 +84,7 @@ class Core : private QuorumEvents,
   // suspended resources.
   void fill_part(api::Status* status) const;
   void fill_runtime(api::Status* status) const;
+  LiveView live_view() const { return live_reports_.view(now_); }
   // Aborts when an invariant of any manager does not hold.
   void check_invariants() const;
   // This reads the tree, so call it only after steps that may have changed it.
@@ -243,6 +245,7 @@ class Core : private QuorumEvents,
   Maintenance maintenance_;
   Connectivity connectivity_;
   NodeFencing fencing_;
+  LiveReports live_reports_;
   ApiHandler api_handler_;
   NodeSet configured_;  // Cached from the tree, because every heartbeat needs it.
 

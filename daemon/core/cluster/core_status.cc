@@ -186,11 +186,10 @@ void Core::fill_runtime(api::Status* s) const {
              "node '{}' cannot join: its replica has updates that the cluster lacks. See " HOLDFAST_DOC_DIR
              "/troubleshooting/quorum-rolled-back.md",
              node_name(id)));
-  if (quorum_.degraded())
+  if (quorum_.degraded() || !lun_lost_at_.is_never())
     warn(s, warning::quorum_degraded, {},
-         fmt::format("the quorum LUN does not answer: {}. Groups keep running, but changes and failovers "
-                     "wait. Check the LUN with: holdfast quorum status",
-                     quorum_.degraded_reason()));
+         with_reason("the quorum LUN does not answer", q->reason()) +
+             ". Changes and failovers wait. Check the LUN with: holdfast quorum status");
   for (const auto& [name, value] : std::initializer_list<std::pair<const char*, uint64_t>>{
            {"updates-ordered", updates_.ordered_total()},
            {"regroup-cause-last", static_cast<uint64_t>(m.last_cause())}}) {

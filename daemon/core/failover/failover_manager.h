@@ -46,6 +46,7 @@ class FailoverManager {
   bool is_active(const std::string& group) const { return executor_.is_active(group); }
   const std::string& beside_owner() const { return executor_.beside_owner(); }
   std::vector<std::string> held() const { return executor_.held(); }
+  void visit_states(const Executor::StateVisitor& visit) const { executor_.visit_states(visit); }
   Instant guard_until() const { return executor_.guard_until(); }
   void on_time(Instant now);
   Instant next_deadline() const;

@@ -8,6 +8,7 @@
 #include "base/time/clock.h"
 #include "frontends/alerts/state/reports.h"
 #include "holdfast/named.h"
+#include "model/codes/codes.h"
 
 namespace holdfast::alerts {
 namespace {
@@ -22,7 +23,10 @@ constexpr Duration event_lifetime = Duration::seconds(240);
 constexpr Duration report_refresh = Duration::seconds(300);
 
 bool changes_wait(const api::Status& status) {
-  return status.quorum().state() == "degraded";
+  return status.quorum().state() == "degraded" ||
+         std::ranges::any_of(status.warning_details(), [](const auto& warning) {
+           return warning.code() == core::warning::quorum_degraded;
+         });
 }
 
 const Problems& report_in(const AlertStore& store, const std::string& node) {
@@ -70,6 +74,7 @@ Status Sender::poll(client::Client& client) {
     own_warnings_.clear();
     outbox_.discard();
     forget_events(snapshot.store.state, snapshot.now);
+    if (changes_wait(status)) return {};
   }
   return update_own_report(client, snapshot, problems);
 }

@@ -52,8 +52,8 @@ void add_links(const api::Status& s, Exposition& out) {
 void add_groups(const api::Status& s, Exposition& out) {
   out.gauge("holdfast_group_state", "State of each group: 1 for the current state.");
   for (const auto& g : s.groups())
-    out.add_state({{"group", g.name()}}, {"Online", "Offline", "Failed", "PartialOnline", "Pending"},
-                  g.state_text());
+    out.add_state({{"group", g.name()}},
+                  {"Online", "Offline", "Failed", "PartialOnline", "Pending", "Unknown"}, g.state_text());
   out.gauge("holdfast_group_node", "1 for the node that owns the group.");
   for (const auto& g : s.groups())
     if (!g.owner().empty()) out.add({{"group", g.name()}, {"node", g.owner()}}, 1);
@@ -63,7 +63,8 @@ void add_groups(const api::Status& s, Exposition& out) {
   out.gauge("holdfast_resource_state", "State of each resource: 1 for the current state.");
   for (const auto& r : s.resources())
     out.add_state({{"resource", r.name()}, {"group", r.group()}},
-                  {"Online", "Offline", "Failed", "OnlinePending", "OfflinePending"}, r.state_text());
+                  {"Online", "Offline", "Failed", "OnlinePending", "OfflinePending", "Unknown"},
+                  r.state_text());
   out.gauge("holdfast_resource_restarts", "Restarts of the resource on its node, within RestartPeriod.");
   for (const auto& r : s.resources()) out.add({{"resource", r.name()}, {"group", r.group()}}, r.restarts());
   out.gauge("holdfast_group_unsaved_files",

@@ -41,7 +41,7 @@ std::string group_remark(const api::GroupStatus& g) {
 // Never less than is expected.
 std::string failover_time(const api::GroupStatus& g) {
   const uint64_t tenths = (uint64_t{g.failover_ms()} + 99) / 100;
-  return tenths == 0 ? "" : std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " s";
+  return tenths == 0 ? "" : fmt::format("~{}.{} s", tenths / 10, tenths % 10);
 }
 
 std::string resource_remark(const api::ResourceStatus& r) {
@@ -166,6 +166,10 @@ void print_status(std::ostream& out, const api::Status& s) {
     if (n.state() != "up") out << fit(out, fmt::format("Network {} is {}", n.name(), n.state())) << "\n";
   for (const auto& warning : s.warnings()) out << "WARNING: " << in_one_line(warning) << "\n";
   out << "\n";
+  if (s.nodes().empty()) {
+    out << "The nodes and groups are unknown until this node has joined the cluster.\n";
+    return;
+  }
   print_nodes(out, s);
   out << "\n";
   if (s.groups().empty()) {
@@ -274,7 +278,7 @@ void print_explanation(std::ostream& out, const api::Explanation& e) {
   out << (e.resource().empty() ? "Group '" + e.group() : "Resource '" + e.resource()) << "' is " << e.state()
       << (e.owner().empty() ? "" : " on " + e.owner()) << "\n";
   if (!e.reason().empty()) out << "  " << in_one_line(e.reason()) << "\n";
-  if (!e.because().empty()) out << "Not online, because\n";
+  if (!e.because().empty()) out << (e.state() == "Unknown" ? "Unknown" : "Not online") << ", because\n";
   for (const auto& sentence : e.because()) out << "  " << in_one_line(sentence) << "\n";
   out << fmt::format("If group '{}' had to be placed now\n", e.group());
   Table nodes({"NODE", "", "WHY"});

@@ -26,6 +26,7 @@
 #include "model/schema/claims.h"
 #include "model/state/dependency_graph.h"
 #include "model/state/facts.h"
+#include "model/state/group_state.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core {
@@ -66,6 +67,11 @@ class Executor {
   void excuse_departure() { excused_ = true; }
   // Lists the resources that are suspended because the lease has expired.
   std::vector<std::string> held() const;
+  // Passes the present state of each local resource, which the database may not have yet.
+  using StateVisitor =
+      std::function<void(const std::string& resource, ResourceState, const std::string& message,
+                         const std::vector<std::string>& published)>;
+  void visit_states(const StateVisitor& visit) const;
   // The time by which all removed nodes have lost their lease and suspended their resources (R3).
   Instant guard_until() const;
   Instant next_deadline() const { return wake_at_; }

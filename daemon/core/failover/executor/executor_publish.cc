@@ -110,6 +110,11 @@ uint64_t Executor::published_state(const Local& local) {
   return number(ResourceState::offline);
 }
 
+void Executor::visit_states(const StateVisitor& visit) const {
+  for (const auto& [name, local] : locals_)
+    visit(name, static_cast<ResourceState>(published_state(local)), local.message, local.published);
+}
+
 namespace {
 // Clears a failure that was caused by a failed stop.
 void forgive(Edit& edit, const std::string& path) {

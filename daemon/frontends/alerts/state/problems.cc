@@ -91,7 +91,7 @@ Problems problems_of(const api::Status& status) {
     else if (offline_groups.contains(group.name()))
       add_problem(group_problem(Onset::after_delay, status, group, "should be online, but is offline"),
                   &problems);
-    else if (group.state_text() == "Pending")
+    else if (group.state_text() == "Pending" || group.state_text() == "Unknown")
       add_problem(group_problem(Onset::never, status, group, "is pending"), &problems);
   }
   return problems;
