@@ -6,6 +6,7 @@
 
 #include "ops/history/events.h"
 #include "ops/session/output.h"
+#include "ops/session/resource_goals.h"
 #include "ops/session/service.h"
 
 namespace holdfast::ops {
@@ -67,9 +68,16 @@ Result<std::vector<Noted>> noted_by_service(client::Client& client) {
 
 Result<std::vector<Failover>> known_failovers(const Context& context, client::Client& client, uint32_t days,
                                               Detail detail) {
-  HOLDFAST_TRY(const auto status, client.overview(service_timeout));
-  std::map<std::string, std::string> types, groups;
-  for (const auto& r : status.resources()) types[r.name()] = r.type(), groups[r.name()] = r.group();
+  HOLDFAST_TRY(const auto status, client.status(service_timeout));
+  KnownResources resources;
+  for (const auto& goal : resource_goals(status)) {
+    // An online group can lack the half of a mirror, and a partly online group its offline resources.
+    const std::string& state = goal.group->state_text();
+    const bool is_optional =
+        !goal.is_online() && (state == "Online" || (state != "Offline" && !goal.is_wanted));
+    resources[goal.resource->name()] = {goal.resource->type(), goal.group->name(), is_optional,
+                                        goal.is_wanted && !goal.is_online()};
+  }
   // Read the newest entries first, so that a size limit drops the oldest.
   std::vector<std::string> argv{"journalctl",
                                 "--no-pager",
@@ -89,7 +97,7 @@ Result<std::vector<Failover>> known_failovers(const Context& context, client::Cl
   if (events.empty()) {
     HOLDFAST_TRY(events, noted_by_service(client));
   }
-  return find_failovers(std::move(events), types, groups);
+  return find_failovers(std::move(events), resources);
 }
 
 Result<std::vector<Failover>> select_failovers(const Context& context, client::Client& client,
@@ -129,6 +137,7 @@ Json to_json(const Failover& f) {
           {"counted_from", f.counted_from},
           {"begun_us", f.begun_us},
           {"duration_us", f.ended_us ? f.ended_us - f.begun_us : 0},
+          {"missing", f.missing},
           {"steps", steps},
           {"timeline", timeline}};
 }

@@ -27,9 +27,9 @@ bool is_detail(const Noted& event) {
 
 class Story {
  public:
-  Story(const std::vector<Noted>& events, size_t owner, int64_t until,
-        const std::map<std::string, std::string>& types, const std::map<std::string, std::string>& groups)
-      : events_(events), owner_(owner), until_(until), types_(types), groups_(groups) {}
+  Story(const std::vector<Noted>& events, size_t owner, int64_t until, const KnownResources& resources,
+        std::set<std::string> needed)
+      : events_(events), owner_(owner), until_(until), resources_(resources), needed_(std::move(needed)) {}
 
   Failover tell(Failover out) {
     out_ = std::move(out);
@@ -51,8 +51,8 @@ class Story {
     out_.steps.push_back({std::move(name), begun, std::max(begun, ended), std::move(text)});
   }
   bool of_group(const Noted& event, std::string_view kind = "RESOURCE_STATE") const {
-    auto group = groups_.find(event.object);
-    return event.kind == kind && group != groups_.end() && group->second == out_.group;
+    const auto resource = resources_.find(event.object);
+    return event.kind == kind && resource != resources_.end() && resource->second.group == out_.group;
   }
 
   void begin_with(size_t i) {
@@ -120,21 +120,24 @@ class Story {
     int64_t at = placed;
     std::set<std::string> online;
     std::map<std::string, const Noted*> waits;  // of the resources that are not online yet
-    const auto step_name = [&](const std::string& resource) {
-      const auto type = types_.find(resource);
-      return type == types_.end() ? "resource" : type->second;
-    };
+    const auto step_name = [&](const std::string& resource) { return resources_.at(resource).type; };
     for (size_t i = owner_; i < events_.size() && events_[i].time_us < until_; ++i) {
       const Noted& event = events_[i];
-      if (!of_group(event) || event.node != out_.to || online.contains(event.object)) continue;
+      if (!of_group(event) || event.node != out_.to) continue;
+      // A failure after the group was online is no longer part of the failover.
+      if (event.value == "Failed" && !std::ranges::includes(online, needed_)) online.erase(event.object);
+      if (online.contains(event.object)) continue;
       if (event.value == "OnlinePending" && !event.cause.empty()) waits[event.object] = &event;
       if (event.value != "Online") continue;
       online.insert(event.object);
       const auto wait = waits.extract(event.object);
       add(step_name(event.object), at, event.time_us,
           event.object + " is online" + (wait ? " after a wait: " + wait.mapped()->cause : ""));
-      out_.ended_us = at = event.time_us;
+      at = event.time_us;
     }
+    std::ranges::set_difference(needed_, online, std::back_inserter(out_.missing));
+    if (out_.missing.empty() && !online.empty()) out_.ended_us = at;
+    online_us_ = at;
     for (const auto& [resource, wait] : waits)
       add(step_name(resource), at, wait->time_us, resource + " has not come online: " + wait->cause);
   }
@@ -146,7 +149,7 @@ class Story {
     int64_t ended = 0;
     for (size_t i = owner_; i < events_.size() && events_[i].time_us < until_; ++i) {
       const Noted& event = events_[i];
-      if (of_group(event) && event.time_us > out_.ended_us) break;  // a later restart
+      if (of_group(event) && event.time_us > online_us_) break;  // a later restart
       if (!of_group(event, "CLIENTS") || event.node != out_.to || !addresses.insert(event.object).second)
         continue;
       append_item(text, "; ", event.object + ": " + event.cause);
@@ -158,7 +161,9 @@ class Story {
   const std::vector<Noted>& events_;
   size_t owner_;
   int64_t until_;
-  const std::map<std::string, std::string>&types_, &groups_;
+  const KnownResources& resources_;
+  const std::set<std::string> needed_;  // The group is online when these resources are.
+  int64_t online_us_ = 0;               // of the last resource that came online
   size_t regroup_ = SIZE_MAX;
   int64_t noticed_us_ = 0;  // when the first event of it was written
   Failover out_;
@@ -166,29 +171,41 @@ class Story {
 
 }  // namespace
 
-std::vector<Failover> find_failovers(std::vector<Noted> events,
-                                     const std::map<std::string, std::string>& types,
-                                     const std::map<std::string, std::string>& groups) {
+std::vector<Failover> find_failovers(std::vector<Noted> events, const KnownResources& resources) {
   std::erase_if(events, is_detail);
   std::stable_sort(events.begin(), events.end(),
                    [](const auto& a, const auto& b) { return a.time_us < b.time_us; });
+  // The journal does not record the creation of a resource, but its first event proves that it existed.
+  std::map<std::string_view, int64_t> first_seen;
+  for (const Noted& event : events)
+    if (event.kind == "RESOURCE_STATE") first_seen.try_emplace(event.object, event.time_us);
+  std::map<std::string_view, std::vector<const KnownResources::value_type*>> by_group;
+  for (const auto& entry : resources)
+    if (!entry.second.is_optional) by_group[entry.second.group].push_back(&entry);
   std::vector<Failover> out;
   for (size_t i = 0; i < events.size(); ++i) {
     const Noted& move = events[i];
     if (move.kind != "GROUP_OWNER" || move.old_value.empty() || move.old_value == core::no_node) continue;
     int64_t until = move.time_us + after_max;
+    bool is_last = true;
     for (size_t next = i + 1; next < events.size(); ++next)
       if (events[next].kind == move.kind && events[next].object == move.object) {
         until = std::min(until, events[next].time_us);
+        is_last = false;
         break;
       }
+    std::set<std::string> needed;
+    for (const auto* resource : by_group[move.object])
+      if (const auto seen = first_seen.find(resource->first);
+          (seen != first_seen.end() && seen->second < until) || (is_last && resource->second.is_awaited))
+        needed.insert(resource->first);
     Failover f;
     f.id = move.object + "@" + format_utc(move.time_us / second, "%Y%m%dT%H%M%S");
     f.group = move.object;
     f.from = move.old_value;
     f.to = move.value;
     f.reason = move.cause;
-    out.push_back(Story(events, i, until, types, groups).tell(std::move(f)));
+    out.push_back(Story(events, i, until, resources, std::move(needed)).tell(std::move(f)));
   }
   return out;
 }

@@ -28,15 +28,22 @@ struct Failover {
   std::string group, from, to, reason;
   std::string first_cause;
   std::string counted_from;  // what happened at begun_us: "the last sign of life of n1"
-  int64_t begun_us = 0,
-          ended_us = 0;  // the last resource was online; 0: not yet
+  int64_t begun_us = 0;
+  int64_t ended_us = 0;  // when all resources were online; 0: not reached, or unknown without `missing`
+  std::vector<std::string> missing;  // resources that did not come online on the new owner
   std::vector<Step> steps;
   std::vector<Noted> timeline;  // of all nodes, oldest first
 };
 
-// `types`: of the resources, by name; `groups`: theirs. Oldest first; planned moves are among them.
-std::vector<Failover> find_failovers(std::vector<Noted> events,
-                                     const std::map<std::string, std::string>& types,
-                                     const std::map<std::string, std::string>& groups);
+// A resource of the present configuration.
+struct KnownResource {
+  std::string type, group;
+  bool is_optional = false;  // The group runs as wanted without it.
+  bool is_awaited = false;   // It should be online now, but is not.
+};
+using KnownResources = std::map<std::string, KnownResource>;
+
+// Oldest first; planned moves are among them.
+std::vector<Failover> find_failovers(std::vector<Noted> events, const KnownResources& resources);
 
 }  // namespace holdfast::ops

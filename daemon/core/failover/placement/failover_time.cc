@@ -5,6 +5,7 @@
 
 #include "model/fencing/resets.h"
 #include "model/properties/bounds.h"
+#include "model/schema/objects.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
 #include "model/state/storage_stack.h"
@@ -48,7 +49,12 @@ std::optional<Duration> expected_failover(const Tree& tree, const Timing& timing
                                           const std::vector<std::string>& resources) {
   Schedule schedule(tree, timing);
   Duration last;
-  for (const auto& name : resources) last = std::max(last, schedule.online_after(name));
+  for (const auto& name : resources) {
+    if (resource_state(tree, name) != ResourceState::online && objects::wanted_online(tree, name) &&
+        !failover::is_missing_half(tree, name))
+      return std::nullopt;
+    last = std::max(last, schedule.online_after(name));
+  }
   if (last.ns == 0 || !schedule.measured()) return std::nullopt;
   return last;
 }

@@ -10,8 +10,8 @@
 
 namespace holdfast::core {
 
-// Counts from the owner's last heartbeat until the online `resources` run elsewhere. Returns nothing if none
-// is online, or if a start time is unknown.
+// Counts from the owner's last heartbeat until the online `resources` run elsewhere. Returns nothing unless
+// all wanted resources are online, and their start times are known.
 std::optional<Duration> expected_failover(const Tree& tree, const Timing& timing,
                                           const std::vector<std::string>& resources);
 

@@ -116,6 +116,8 @@ TEST(Status, ExpectsAFailoverToTakeTheLongestWayThroughTheDependencies) {
   tree.apply(edit.done(), Sequence{4});
   EXPECT_EQ(expected(), address + 7000);
   tree.apply(Edit().set("resources/slow", "State", uint64_t{3}).done(), Sequence{5});
+  EXPECT_EQ(expected(), 0U);  // The group is not fully online.
+  tree.apply(Edit().set("resources/slow", "PersistentState", uint64_t{0}).done(), Sequence{6});
   EXPECT_EQ(expected(), address + 300);
 }
 

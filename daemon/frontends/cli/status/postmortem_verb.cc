@@ -17,12 +17,18 @@ std::string after(int64_t begun_us, int64_t time_us) {
   return fmt::format("+{:.3f}", static_cast<double>(time_us - begun_us) / 1e6);
 }
 
+std::string outage_text(const Failover& f) {
+  if (f.ended_us != 0)
+    return fmt::format("{} s, counted from {}", after(f.begun_us, f.ended_us).substr(1), f.counted_from);
+  if (!f.missing.empty())
+    return fmt::format("not reached: {} did not come online on {}", join(f.missing, ", "), f.to);
+  return "unknown: no present resource of the group has events on " + f.to;
+}
+
 void print(std::ostream& out, const Failover& f) {
   out << fmt::format("Group '{}' moved from {} to {}, {}\nFirst cause:  {}\nOnline after: {}\n\n", f.group,
                      f.from, f.to, wall_time(static_cast<uint64_t>(f.begun_us / 1000)), f.first_cause,
-                     (f.ended_us ? fmt::format("{} s, counted from {}",
-                                               after(f.begun_us, f.ended_us).substr(1), f.counted_from)
-                                 : std::string("nothing came online there")));
+                     outage_text(f));
   Table steps({"AT", "TOOK", "STEP", "WHAT"});
   for (const auto& s : f.steps)
     steps.row({after(f.begun_us, s.begun_us), after(s.begun_us, s.ended_us).substr(1), s.name, s.text});

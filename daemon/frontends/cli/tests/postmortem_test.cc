@@ -8,9 +8,8 @@
 namespace holdfast::cli {
 namespace {
 
-const std::map<std::string, std::string> types = {
-    {"disk", "physical-disk"}, {"fs", "filesystem"}, {"other", "filesystem"}};
-const std::map<std::string, std::string> groups = {{"disk", "web"}, {"fs", "web"}, {"other", "db"}};
+const KnownResources known = {
+    {"disk", {"physical-disk", "web"}}, {"fs", {"filesystem", "web"}}, {"other", {"filesystem", "db"}}};
 
 std::vector<Noted> power_loss() {
   return {
@@ -32,7 +31,7 @@ std::vector<Noted> power_loss() {
 TEST(Postmortem, FollowsAPowerLossFromTheFirstSignToTheLastResource) {
   auto events = power_loss();
   std::reverse(events.begin(), events.end());
-  const auto found = find_failovers(events, types, groups);
+  const auto found = find_failovers(events, known);
   ASSERT_EQ(found.size(), 1u);
   const Failover& f = found[0];
   EXPECT_EQ(f.id, "web@19700101T000001");
@@ -54,7 +53,7 @@ TEST(Postmortem, FollowsAPowerLossFromTheFirstSignToTheLastResource) {
 TEST(Postmortem, WithoutTheEventsOfTheNodeThatNoticedItBeginsWithWhatWasTold) {
   auto events = power_loss();
   std::erase_if(events, [](const Noted& event) { return event.node == "n3"; });
-  const auto found = find_failovers(events, types, groups);
+  const auto found = find_failovers(events, known);
   ASSERT_EQ(found.size(), 1u);
   EXPECT_NE(found[0].first_cause.find("n3 regroups"), std::string::npos) << found[0].first_cause;
   EXPECT_EQ(found[0].steps.front().name, "detection");
@@ -67,7 +66,7 @@ TEST(Postmortem, AFailedResourceIsACauseOfItsOwn) {
                       {5'000'000, "n1", "RESOURCE_STATE", "fs", "", "Failed", "the disk is gone"},
                       {5'100'000, "n2", "GROUP_OWNER", "web", "n1", "n2", "fs failed"},
                       {5'900'000, "n2", "RESOURCE_STATE", "fs", "", "Online", ""}},
-                     types, groups);
+                     known);
   ASSERT_EQ(found.size(), 1u) << "the first owner is no failover";
   EXPECT_NE(found[0].first_cause.find("the disk is gone"), std::string::npos);
   EXPECT_EQ(found[0].ended_us - found[0].begun_us, 900'000);
@@ -77,7 +76,7 @@ TEST(Postmortem, AFailedResourceIsACauseOfItsOwn) {
 TEST(Postmortem, ARestartLaterIsNoPartOfIt) {
   auto events = power_loss();
   events.push_back({400'000'000, "n2", "RESOURCE_STATE", "disk", "Failed", "Online", "restarted"});
-  const auto found = find_failovers(events, types, groups);
+  const auto found = find_failovers(events, known);
   ASSERT_EQ(found.size(), 1u);
   EXPECT_EQ(found[0].ended_us, 2'000'000);
 }
@@ -86,7 +85,7 @@ TEST(Postmortem, TheTickleAcksAreTheLastStep) {
   auto events = power_loss();
   events.push_back({2'001'000, "n2", "CLIENTS", "other", "", "notified", "of another group"});
   events.push_back({2'030'000, "n2", "CLIENTS", "fs", "", "notified", "7 connections"});
-  const Failover f = find_failovers(events, types, groups).at(0);
+  const Failover f = find_failovers(events, known).at(0);
   EXPECT_EQ(f.ended_us, 2'000'000);
   EXPECT_EQ(f.steps.back().name, "clients");
   EXPECT_EQ(f.steps.back().begun_us, 2'000'000);
@@ -95,7 +94,31 @@ TEST(Postmortem, TheTickleAcksAreTheLastStep) {
   EXPECT_EQ(f.timeline.back().kind, "CLIENTS");
 
   events.push_back({2'020'000, "n2", "RESOURCE_STATE", "fs", "", "Online", "restarted"});
-  EXPECT_EQ(find_failovers(events, types, groups).at(0).steps.back().name, "filesystem");
+  EXPECT_EQ(find_failovers(events, known).at(0).steps.back().name, "filesystem");
+}
+
+TEST(Postmortem, AGroupIsOnlineOnlyWhenAllOfItIs) {
+  auto events = power_loss();
+  KnownResources now = known;
+  now["app"] = {"generic-program", "web"};
+  EXPECT_EQ(find_failovers(events, now).at(0).ended_us, 2'000'000) << "app was created later";
+  now["app"].is_awaited = true;
+  EXPECT_EQ(find_failovers(events, now).at(0).ended_us, 0);
+  EXPECT_EQ(find_failovers(events, now).at(0).missing, std::vector<std::string>{"app"});
+
+  now["app"].is_awaited = false;
+  events.push_back({3'000'000, "n2", "RESOURCE_STATE", "app", "", "Failed", ""});
+  EXPECT_EQ(find_failovers(events, now).at(0).ended_us, 0);
+  events.push_back({4'000'000, "n2", "RESOURCE_STATE", "fs", "", "Failed", ""});
+  events.push_back({5'000'000, "n2", "RESOURCE_STATE", "app", "", "Online", ""});
+  events.push_back({6'000'000, "n2", "RESOURCE_STATE", "fs", "", "Online", ""});
+  EXPECT_EQ(find_failovers(events, now).at(0).ended_us, 6'000'000);
+}
+
+TEST(Postmortem, TheResultForADeletedGroupIsUnknown) {
+  const Failover f = find_failovers(power_loss(), {}).at(0);
+  EXPECT_EQ(f.ended_us, 0);
+  EXPECT_TRUE(f.missing.empty());
 }
 
 TEST(Postmortem, WhatNeverCameOnlineSaysSo) {
@@ -103,7 +126,7 @@ TEST(Postmortem, WhatNeverCameOnlineSaysSo) {
   events.resize(9);
   events.push_back({3'000'000, "n2", "GROUP_OWNER", "web", "n2", "n3", "asked"});
   events.push_back({3'500'000, "n3", "RESOURCE_STATE", "fs", "", "Online", ""});
-  const auto found = find_failovers(events, types, groups);
+  const auto found = find_failovers(events, known);
   ASSERT_EQ(found.size(), 2u);
   EXPECT_EQ(found[0].ended_us, 0);
   EXPECT_EQ(found[1].steps.back().name, "filesystem");

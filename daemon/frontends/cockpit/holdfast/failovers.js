@@ -34,7 +34,9 @@ export function failoversView(page) {
 }
 
 function story(failover, width) {
-    const took = failover.duration_us ? `Online after ${duration(failover.duration_us)}, counted from ${failover.counted_from}.` : "No resource came online on the new node.";
+    const took = failover.duration_us ? `Online after ${duration(failover.duration_us)}, counted from ${failover.counted_from}.`
+        : failover.missing?.length ? `These resources did not come online on ${failover.to}: ${failover.missing.join(", ")}.`
+        : "The time until the group was online is unknown.";
     const steps = failover.steps.map((step, i) => ({ key: String(i), cells: [step.name, duration(step.duration_us), step.text] }));
     const events = failover.timeline.map(event =>
         el("li", {}, el("time", {}, clock(event.time_us / 1000)), ` ${event.node} `, el("strong", {}, event.object), " ",
