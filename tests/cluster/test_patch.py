@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import json
 
+import pytest
 from hfcluster import Cluster
 from machines import Machines
 from scenario import make_group, online_on
@@ -56,3 +57,34 @@ def test_it_stops_at_the_first_failure_and_says_how_to_go_on():
         n3.folder.joinpath("broken").unlink()
         rest = machines.holdfast(n1, "--yes", "cluster", "patch", "--resume")
         assert rest.returncode == 0 and "every node is done: n2, n3, n1" in rest.stdout, rest
+
+
+@pytest.mark.long
+def test_it_stops_at_an_instance_that_the_patch_has_broken():
+    with Cluster(3) as c, Machines(c) as machines:
+        n1, n2, _ = c.nodes
+        program = c.folder / "cache"
+        program.write_text(f'#!/bin/sh\nip -o address | grep -qf {c.folder}/broken && exit 1\nexec sleep 1000000\n')
+        program.chmod(0o755)
+        (c.folder / "broken").touch()
+        n1.cli("group", "create", "cache", "Parallel=1", "PersistentState=0")
+        n1.cli("resource", "create", "cache", "--group", "cache", "--type", "generic-program", f"CommandLine={program}", "RestartThreshold=0")
+        n1.cli("group", "online", "cache")
+        stopped = machines.holdfast(n1, "--yes", "cluster", "patch", "--reboot", "--", "sh", "-c", f"echo 10.99.1.{n2.number}/ >{c.folder}/broken")
+        assert stopped.returncode == 1 and "is Failed" in stopped.stderr and machines.boots == ["n2"], stopped
+        again = machines.holdfast(n1, "--yes", "cluster", "patch", "--resume")
+        assert again.returncode == 1 and machines.boots == ["n2"], again
+        n1.cli("group", "offline", "cache")
+        rest = machines.holdfast(n1, "--yes", "cluster", "patch", "--resume")
+        assert rest.returncode == 0 and machines.boots == ["n2", "n3"], rest
+
+
+@pytest.mark.long
+def test_it_waits_until_groups_have_separated():
+    with Cluster(2) as c, Machines(c) as machines:
+        n1, _ = c.nodes
+        make_group(c, "locks", 80)
+        make_group(c, "copy", 81)
+        n1.cli("group", "set", "copy", "PreferApartFrom=locks", "FailbackDelay=5")
+        done = machines.holdfast(n1, "--yes", "cluster", "patch", "--no-reboot", "--", "true")
+        assert done.returncode == 0 and "'copy' should run apart" in done.stdout.partition("n1: moving the groups")[0], done

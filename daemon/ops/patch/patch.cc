@@ -126,8 +126,11 @@ int cluster_patch(Context& c, const PatchOptions& o) {
     return shown ? exit_ok : report(c, shown.error());
   }
   if (int no =
-          confirm(c, fmt::format("This takes {} out of the cluster, one after the other, and runs '{}' there",
-                                 join(nodes, ", "), in_one_line(line_of(record.command)))))
+          nodes.empty()
+              ? exit_ok
+              : confirm(c, fmt::format(
+                               "This takes {} out of the cluster, one after the other, and runs '{}' there",
+                               join(nodes, ", "), in_one_line(line_of(record.command)))))
     return no;
   if (const Status mine = take(c, record, before); !mine) return report_service(c, mine.error());
   return patch.continue_patch(nodes, o.skip);

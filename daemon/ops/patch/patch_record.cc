@@ -1,5 +1,7 @@
 #include "ops/patch/patch_record.h"
 
+#include <span>
+
 #include "model/database/tree.h"
 #include "ops/session/service.h"
 
@@ -8,6 +10,11 @@ namespace {
 
 constexpr const char* key = "patch";
 constexpr const char* run_name = "Run";
+constexpr size_t names_per_value = 256;  // A value has at most 64 KiB.
+
+std::string running_name(size_t part) {
+  return fmt::format("Running{}", part);
+}
 
 Status change(client::Client& client, const core::Edit& edit, const std::string& why) {
   Status changed = client.transact(edit.done(), why, service_timeout).map([](auto&&) {});
@@ -24,6 +31,12 @@ void put(core::Edit& edit, const PatchRecord& r) {
   edit.set(key, "Command", r.command).set(key, "Ssh", r.ssh).set(key, "Reboot", r.reboot);
   edit.set(key, "Limit", r.limit_s).set(key, "Done", r.done);
   edit.set(key, "Away", r.away).set(key, "BootId", r.boot_id).set(key, "Obstacles", r.readiness_problems);
+  // The last part is not full, so the parts of an earlier, longer list are not read.
+  for (size_t first = 0; first <= r.running.size(); first += names_per_value) {
+    const auto part =
+        std::span(r.running).subspan(first, std::min(names_per_value, r.running.size() - first));
+    edit.set(key, running_name(first / names_per_value), std::vector<std::string>(part.begin(), part.end()));
+  }
 }
 
 }  // namespace
@@ -45,6 +58,8 @@ Result<std::optional<PatchRecord>> read_patch(client::Client& client) {
   r.away = found.text("Away");
   r.boot_id = found.text("BootId");
   r.readiness_problems = found.list("Obstacles");
+  for (size_t part = 0; r.running.size() == part * names_per_value; ++part)
+    for (auto& name : found.list(running_name(part))) r.running.push_back(std::move(name));
   return r;
 }
 

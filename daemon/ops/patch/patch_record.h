@@ -23,6 +23,7 @@ struct PatchRecord {
   std::string away;                  // The node that is being patched, if any.
   std::string boot_id;  // The boot that must end before the run continues. Empty until the command is done.
   std::vector<std::string> readiness_problems;  // The problems that the node had before the patch.
+  std::vector<std::string> running;             // The resources that were online before the last drain.
 };
 
 Result<std::optional<PatchRecord>> read_patch(client::Client& client);

@@ -10,6 +10,7 @@
 #include "base/version.h"
 #include "holdfast/named.h"
 #include "ops/nodes/preflight.h"
+#include "ops/patch/patch_services.h"
 #include "ops/session/follow.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
@@ -20,6 +21,8 @@ namespace {
 constexpr Duration poll_interval = Duration::seconds(2), ask_limit = Duration::seconds(30);
 // A node that joins or leaves causes a regroup of a few milliseconds.
 constexpr Duration regroup_timeout = Duration::seconds(20);
+// A resource is briefly Failed before it restarts or fails over.
+constexpr Duration lasting_failure = Duration::seconds(10);
 // The local command has no timeout, because killing it could leave an installation half done.
 constexpr Duration without_end = Duration::seconds(int64_t{365} * 86400);
 constexpr int killed_late = 137;  // The exit status after a timeout.
@@ -91,11 +94,11 @@ Result<std::string> Patch::ask(const std::string& node, const char* script) cons
 }
 
 Status Patch::wait_until(const std::string& node, const std::string& what,
-                         const std::function<std::string()>& missing) const {
+                         const std::function<Result<std::string>()>& missing) const {
   const Instant end = uptime_now() + limit();
   std::string said;
   for (;;) {
-    const std::string still = missing();
+    HOLDFAST_TRY(const std::string still, missing());
     if (still.empty()) return {};
     if (uptime_now() >= end)
       return fail(ErrorCode::timeout,
@@ -200,7 +203,8 @@ Status Patch::drain(const std::string& node) {
   RETURN_IF_ERROR(others_are_up(before, node));
   std::set<std::string> online;
   for (const auto& group : before.groups())
-    if (group.state_text() == "Online") online.insert(group.name());
+    if (group.state_text() == "Online" && !group.parallel() && group.instance_of().empty())
+      online.insert(group.name());
   tell(node, "drain", "moving the groups away");
   api::Command command = order(api::Command::NODE_PAUSE, node);
   command.set_wait_ms(static_cast<uint32_t>(limit().ms()));
@@ -306,10 +310,51 @@ Status Patch::bring_back(const std::string& node) const {
   return {};
 }
 
+// The preview shows whether a group can separate. The cluster does so once the other node has settled.
+Result<std::string> Patch::pending_separation(const api::Status& status) const {
+  const auto together = groups_not_apart(status);
+  if (together.empty()) return "";
+  HOLDFAST_TRY(auto client, connect(c_));
+  HOLDFAST_TRY(const auto forecast, client.what_if({}, service_timeout));
+  for (const auto& move : forecast.moves())
+    if (is_in(move.group(), together) && !move.to().empty())
+      return fmt::format("group '{}' should run apart from another group, and will move to {}", move.group(),
+                         move.to());
+  return "";
+}
+
+Status Patch::await_services(const std::string& node, bool apart) const {
+  Instant failed_since;
+  Status done = wait_until(node, "the services did not recover", [&]() -> Result<std::string> {
+    const auto status = connect(c_).and_then([](auto client) { return client.status(service_timeout); });
+    if (!status) return status.error().text();
+    if (status->phase() != "member") return "the membership is changing";
+    const Outage outage = find_outage(*status, record_.running);
+    if (!outage.has_failed)
+      failed_since = {};
+    else if (failed_since.is_never())
+      failed_since = uptime_now();
+    else if (uptime_now() - failed_since >= lasting_failure)
+      return fail(ErrorCode::io, in_one_line(outage.text));
+    if (!outage.text.empty() || !apart) return outage.text;
+    const auto separation = pending_separation(*status);
+    if (!separation) return separation.error().text();
+    // The separation may have begun between the status and the preview.
+    if (!separation->empty() || groups_not_apart(*status).empty()) return separation;
+    const auto after = connect(c_).and_then([](auto client) { return client.status(service_timeout); });
+    return after ? find_outage(*after, record_.running).text : after.error().text();
+  });
+  if (!done)
+    done.error().hint = "Repair the service, or take it offline. Find it with: holdfast cluster status";
+  return done;
+}
+
 Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
   if (record_.away != node) {
     RETURN_IF_ERROR(can_be_spared(node, nullptr));
     HOLDFAST_TRY(record_.readiness_problems, readiness_problems_of(node));
+    HOLDFAST_TRY(const auto before, settled_status(c_));
+    record_.running = running_resources(before);
     record_.away = node;
     if (auto saved = save(); !saved) {
       record_.away.clear();  // The node is still unchanged.
@@ -353,6 +398,10 @@ int Patch::stop(const std::string& node, const Error& error) const {
 
 int Patch::continue_patch(const std::vector<std::string>& nodes, bool skip) {
   for (const auto& node : nodes) {
+    if (record_.away.empty()) {
+      const std::string& last = record_.done.empty() ? node : record_.done.back();
+      if (auto ready = await_services(last, true); !ready) return stop(last, ready.error());
+    }
     const auto outcome = treat(node, skip && node == record_.away);
     if (!outcome) return stop(node, outcome.error());
     if (*outcome == Outcome::reboot_is_yours) {
@@ -362,6 +411,8 @@ int Patch::continue_patch(const std::vector<std::string>& nodes, bool skip) {
       return exit_ok;
     }
   }
+  if (auto ready = await_services(record_.done.back(), false); !ready)
+    return stop(record_.done.back(), ready.error());
   auto client = connect(c_);
   if (!client) return report_service(c_, client.error());
   if (auto gone = forget_patch(*client, record_.run); !gone) return report_service(c_, gone.error());

@@ -32,9 +32,9 @@ class Patch {
   Status send(const api::Command& command) const;
   Result<std::string> ask(const std::string& node, const char* script) const;
   Duration limit() const { return Duration::seconds(static_cast<int64_t>(record_.limit_s)); }
-  // Waits until `missing` returns an empty string, and prints its result whenever that changes.
+  // Waits until `missing` returns an empty string or an error, and prints its text whenever that changes.
   Status wait_until(const std::string& node, const std::string& what,
-                    const std::function<std::string()>& missing) const;
+                    const std::function<Result<std::string>()>& missing) const;
 
   Status others_are_up(const api::Status& status, const std::string& node) const;
   Status can_be_spared(const std::string& node, std::vector<std::string>* moves) const;
@@ -47,6 +47,10 @@ class Patch {
   Status mark_reboot(const std::string& node);
   Result<Outcome> reboot(const std::string& node) const;
   Status bring_back(const std::string& node) const;
+  // Waits until the resources of `record_.running` are online again. With `apart`, it also waits until the
+  // groups that can separate have done so.
+  Status await_services(const std::string& node, bool apart) const;
+  Result<std::string> pending_separation(const api::Status& status) const;
   Status save();
   int stop(const std::string& node, const Error& error) const;
 

@@ -223,6 +223,18 @@ TEST(Patch, ResumingTakesOverTheRecord) {
   EXPECT_THAT(c.cli.out.str(), HasSubstr("holdfast node resume n1"));
 }
 
+TEST(Patch, TheRecordHoldsAnyNumberOfResources) {
+  PlayedCluster c;
+  c.begin([](PatchRecord&) {});
+  auto client = client::Client::connect(c.service.path(), Duration::seconds(5), "test");
+  PatchRecord record = **read_patch(*client);
+  for (const size_t count : {4000, 256, 3, 0}) {
+    record.running.assign(count, std::string(60, 'r'));
+    ASSERT_TRUE(write_patch(*client, record, record.run));
+    EXPECT_EQ((*read_patch(*client))->running, record.running);
+  }
+}
+
 TEST(Remote, EveryWordArrivesAsItWasTyped) {
   CliRun cli;
   const Remote remote(cli.context, {"User=root"});

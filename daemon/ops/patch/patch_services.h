@@ -1,0 +1,25 @@
+// Decides whether the services have recovered from the patch of a node, so that the next node may follow.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "proto/api.pb.h"
+
+namespace holdfast::ops {
+
+// Returns the online resources, including those of instances.
+std::vector<std::string> running_resources(const api::Status& status);
+
+struct Outage {
+  std::string text;  // empty: there is no outage
+  bool has_failed = false;
+};
+// Describes a resource of `running` that is not online, or is about to move. Ignores resources that were
+// deleted or taken offline. `status` must include the properties.
+Outage find_outage(const api::Status& status, const std::vector<std::string>& running);
+
+// Returns the groups that share a node with a group of their PreferApartFrom.
+std::vector<std::string> groups_not_apart(const api::Status& status);
+
+}  // namespace holdfast::ops
