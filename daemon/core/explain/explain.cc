@@ -25,7 +25,7 @@ namespace {
 
 using namespace objects;
 
-constexpr int happened_max = 30;
+constexpr int happened_max = 10;
 
 tl::unexpected<Error> no_such(const Tree& tree, const char* kind, const std::string& root,
                               const std::string& name) {

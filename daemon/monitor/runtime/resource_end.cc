@@ -114,7 +114,9 @@ void Resource::terminated(const Outcome& outcome, Instant now) {
     e.verdicts.push_back({.state = State::OFFLINE,
                           .message = "The resource has now stopped, after an earlier attempt failed."});
   for (auto& verdict : e.verdicts) {
-    if (!outcome.text.empty()) append_item(verdict.message, " ", outcome.text);
+    // A repeated attempt often has the same result.
+    if (verdict.message.find(outcome.text) == std::string::npos)
+      append_item(verdict.message, verdict.message.ends_with('.') ? " " : ". ", outcome.text);
     if (outcome.code != HOLDFAST_OK) {
       verdict.state = State::FAILED;
       if (verdict.error == 0) verdict.error = static_cast<uint32_t>(outcome.code);
