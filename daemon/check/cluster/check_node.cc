@@ -40,6 +40,10 @@ CheckedNode ask_node(const Context& c, const std::string& name) {
 
 Result<CheckedCluster> check_cluster(const Context& c, client::Client& client) {
   HOLDFAST_TRY(const auto status, client.overview(service_timeout));
+  if (status.nodes().empty())
+    return fail(ErrorCode::not_member,
+                fmt::format("Cannot check the cluster: this node has not joined ({})", status.phase_reason()),
+                0, "Show the cause with: holdfast cluster status");
   std::vector<std::future<CheckedNode>> asked;
   for (const auto& node : status.nodes())
     asked.push_back(std::async(std::launch::async, [&c, name = node.name()] { return ask_node(c, name); }));
