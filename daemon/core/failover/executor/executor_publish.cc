@@ -93,6 +93,11 @@ void Executor::refresh(const std::string& name, Local& local) {
   host_.order(std::move(order));
 }
 
+void Executor::visit_states(const StateVisitor& visit) const {
+  for (const auto& [name, local] : locals_)
+    visit(name, local.machine.visible_state(), local.machine.message(), local.machine.published());
+}
+
 namespace {
 // Clears a failure that was caused by a failed stop.
 void forgive(Edit& edit, const std::string& path) {
