@@ -33,7 +33,7 @@ void fill_log(LogicalUnit& lun, uint64_t ring_bytes, LogCursor at) {
 
 }  // namespace
 
-void format_cluster(LogicalUnit& lun, int count, int networks, bool full_log) {
+void format_cluster(LogicalUnit& lun, int count, int networks, bool full_log, uint32_t level) {
   auto addresses = [&](int id) {
     std::vector<std::string> out;
     for (int network = 0; network < networks; ++network)
@@ -42,7 +42,7 @@ void format_cluster(LogicalUnit& lun, int count, int networks, bool full_log) {
     return out;
   };
   Tree tree;
-  const InitialCluster initial{"c1", "sim", 3, "n1", addresses(1), 0, "f1"};
+  const InitialCluster initial{"c1", "sim", level, "n1", addresses(1), 0, "f1"};
   HOLDFAST_ASSERT(check_initial_cluster(initial));
   tree.apply(initial_database(initial), Sequence{1});
   Edit edit;

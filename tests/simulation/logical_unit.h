@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/time/time.h"
 #include "iscsi/scsi/lun.h"
 #include "iscsi/scsi/transport.h"
 
@@ -35,19 +36,30 @@ struct TargetKind {
   bool has_reset = true;
 
   // An NVMe namespace has no reset and no unit attentions, and its nexuses are hosts.
-  enum class Nvme : uint8_t { no, tcp, other_fabric };  // Only TCP offers further host ids.
+  // Only TCP offers further host ids, unless the array maps its namespaces to known host ids.
+  enum class Nvme : uint8_t { no, tcp, fixed_host_ids };
   Nvme nvme = Nvme::no;
-  bool abort_waits = true;  // A preempt waits for the writes of its victim, instead of discarding them.
-  bool serializes = true;   // Other reservation commands wait for that preempt.
-  bool lax = false;         // Some preempts succeed without any effect, as on SPDK and older Linux.
+  // What Preempt and Abort does with the writes of its victims. The last two do not conform.
+  enum class Abort : uint8_t { waits, discards, missing, ignored };
+  Abort abort = Abort::waits;
+  // After this time a waiting preempt ends with Command Interrupted (21h), as on SPDK. 0: no limit.
+  Duration abort_limit;
+  bool serializes = true;  // Other reservation commands wait for that preempt.
+  bool lax = false;        // Some preempts succeed without any effect, as on SPDK and older Linux.
+  bool replace_needs_registration = false;  // also if the command ignores the existing key
+  bool same_key_counts = true;              // Replacing a key by itself raises the generation.
+  bool lists_each_controller = false;       // The report has several entries for a host.
+  bool separate_gateways = false;           // The second portal has reservations of its own.
   bool is_nvme() const { return nvme != Nvme::no; }
 };
 
 TargetKind nvme_kind(TargetKind::Nvme fabric);
 
-// An NVMe reservation command travels in a CDB with this operation code. Byte 1 is its opcode, and bytes 4 to
-// 7 are its dword 10.
+// An NVMe reservation command travels in a CDB with this operation code. Byte 1 is its opcode, byte 2 its
+// portal, and bytes 4 to 7 are its dword 10.
 constexpr uint8_t nvme_in_cdb = 0xc0;
+// These NVMe statuses take the place of the SCSI status in an Answer.
+constexpr uint8_t nvme_invalid_field = 0x03, nvme_interrupted = 0x21;
 std::string host_id_of(Nexus host);
 
 // Memory of a disk, all zero in the beginning. It goes from one world to the next, and only what was written
@@ -118,6 +130,8 @@ class LogicalUnit {
   // True if the command must wait for an earlier preempt.
   bool defers(const Request& request) const;
   bool is_any_in_flight(const std::vector<uint64_t>& writes) const;
+  // The preempt that waited for `writes` has ended.
+  void stop_awaiting(const std::vector<uint64_t>& writes);
   Answer reset(Nexus nexus);
   // Something that changes nothing about reservations; told once.
   void tell(Nexus nexus, uint16_t sense_code) { raise(nexus, sense_code); }
@@ -159,6 +173,7 @@ class LogicalUnit {
   Answer preempt(Nexus nexus, ReservationKey victim, scsi::ReservationType type, bool abort);
   // nvme_unit.cc
   Answer execute_nvme(Nexus host, const Request& request);
+  Answer nvme_register(Nexus host, uint8_t word, ReservationKey given, ReservationKey wanted);
   Answer nvme_report() const;
   Answer nvme_preempt(Nexus host, ReservationKey victim);
   Answer transfer(Nexus nexus, const Request& request);
@@ -179,7 +194,8 @@ class LogicalUnit {
   uint32_t generation_ = 0;
   uint64_t next_write_ = 1;
   std::map<uint64_t, Write> flying_;
-  std::vector<uint64_t> awaited_;  // by the last preempt that waits
+  std::vector<uint64_t> awaited_;                // by the last preempt that waits
+  std::unique_ptr<LogicalUnit> second_gateway_;  // only its reservations are used
 };
 
 }  // namespace holdfast::sim

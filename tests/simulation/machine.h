@@ -46,9 +46,10 @@ class Machine {
   uint64_t wall_ms() const { return static_cast<uint64_t>(clock().ns / 1'000'000) + wall_offset_ms; }
   void set_drift(int64_t parts_per_million);
   uint64_t wall_offset_ms = 1'700'000'000'000ULL;
-  std::set<std::string> cannot_start;  // resources that lack something on this machine
-  std::set<std::string> cannot_stop;   // resources that only a power-off stops
-  std::map<std::string, int> starts;   // by resource
+  std::set<std::string> cannot_start;               // resources that lack something on this machine
+  std::set<std::string> cannot_stop;                // resources that only a power-off stops
+  std::map<std::string, int> starts;                // by resource
+  std::map<std::string, std::string> nvme_records;  // survive a power loss
 
   bool powered() const { return powered_; }
   uint64_t boots() const { return power_cycles_; }

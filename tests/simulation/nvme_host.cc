@@ -19,9 +19,11 @@ constexpr Duration connection_timeout = Duration::seconds(4);
 class NvmeTransport final : public nvme::Transport {
  public:
   NvmeTransport(Process& process, const std::shared_ptr<Session>& session, std::string signature,
-                bool kernel_disk)
+                bool kernel_disk, uint32_t portal)
       : session_(make_transport(process, session, std::move(signature), kernel_disk)),
         blocks_(session->target().lun.bytes() / block_bytes),
+        portal_(static_cast<uint8_t>(portal)),
+        persistent_(session->target().lun.kind().persistent),
         connection_{1, host_id_of(session->nexus()), !kernel_disk, "simulated", ""} {}
 
   Result<nvme::Connection> open(const scsi::Deadline& deadline) override {
@@ -33,23 +35,28 @@ class NvmeTransport final : public nvme::Transport {
 
   Result<nvme::Completion> execute(const nvme::Command& command, const scsi::Deadline& deadline) override {
     if (command.admin) return identify(command);
+    const bool asks_to_persist =
+        command.opcode == nvme::opcode::reservation_register && command.words[0] >> 30 == 3;
+    if (asks_to_persist && !persistent_) return nvme::Completion{nvme::status_invalid_field};
     const scsi::Deadline limited(std::min(deadline.left(), connection_timeout));
     HOLDFAST_TRY(const auto done, session_->execute(translate(command), limited));
     if (done.status == scsi::status_good) return nvme::Completion{};
-    return nvme::Completion{done.status == scsi::status_reservation_conflict ? nvme::status_conflict
-                                                                             : nvme::status_not_ready};
+    if (done.status == scsi::status_reservation_conflict) return nvme::Completion{nvme::status_conflict};
+    if (done.status == nvme_invalid_field) return nvme::Completion{nvme::status_invalid_field};
+    return nvme::Completion{done.status == nvme_interrupted ? uint16_t{nvme_interrupted}
+                                                            : nvme::status_not_ready};
   }
 
  private:
   static constexpr uint32_t block_bytes = 512;
 
-  static scsi::Command translate(const nvme::Command& command) {
+  scsi::Command translate(const nvme::Command& command) const {
     const uint32_t block = command.words[0], count = (command.words[2] & 0xffff) + 1;
     if (command.opcode == nvme::opcode::read)
       return scsi::read_command(block, count, command.data, command.size);
     if (command.opcode == nvme::opcode::write)
       return scsi::write_command(block, count, command.data, command.size, true);
-    scsi::Command out{command.name, {nvme_in_cdb, command.opcode},
+    scsi::Command out{command.name, {nvme_in_cdb, command.opcode, portal_},
                       16,           command.sends_data() ? scsi::Direction::out : scsi::Direction::in,
                       command.data, command.size};
     put_le(&out.cdb[4], command.words[0], 4);
@@ -64,14 +71,16 @@ class NvmeTransport final : public nvme::Transport {
       page[520] = 0x20;  // reservations
     } else {
       put_le(page, blocks_, 8);
-      page[31] = 0x02;  // Write Exclusive
-      page[130] = 9;    // blocks of 512 bytes
+      page[31] = persistent_ ? 0x03 : 0x02;  // Write Exclusive
+      page[130] = 9;                         // blocks of 512 bytes
     }
     return {};
   }
 
   const std::unique_ptr<scsi::Transport> session_;
   const uint64_t blocks_;
+  const uint8_t portal_;
+  const bool persistent_;
   const nvme::Connection connection_;
 };
 
@@ -79,8 +88,9 @@ class NvmeTransport final : public nvme::Transport {
 class NamedNvmeLun final : public nvme::NvmeLun {
  public:
   NamedNvmeLun(Process& process, const std::shared_ptr<Session>& session, std::string signature,
-               bool kernel_disk)
-      : NvmeLun({}, std::make_unique<NvmeTransport>(process, session, std::move(signature), kernel_disk)),
+               bool kernel_disk, uint32_t portal)
+      : NvmeLun({},
+                std::make_unique<NvmeTransport>(process, session, std::move(signature), kernel_disk, portal)),
         plan_name_("naa." + session->target().lun.name()) {}
 
   Result<scsi::Capabilities> capabilities(Duration limit) override {
@@ -98,7 +108,7 @@ class NamedNvmeLun final : public nvme::NvmeLun {
 std::unique_ptr<scsi::Lun> make_kernel_nvme_lun(Process& process, Target& target, uint32_t path,
                                                 std::string signature) {
   return std::make_unique<NamedNvmeLun>(process, process.machine().disk(target, path), std::move(signature),
-                                        true);
+                                        true, path);
 }
 
 std::unique_ptr<scsi::Lun> make_tcp_nvme_lun(Process& process, Target& target, uint32_t path,
@@ -107,7 +117,7 @@ std::unique_ptr<scsi::Lun> make_tcp_nvme_lun(Process& process, Target& target, u
       host_id.empty() ? target.new_host() : static_cast<Nexus>(get_le(as_u8(*nvme::uuid_bytes(host_id)), 4));
   return std::make_unique<NamedNvmeLun>(process,
                                         std::make_shared<Session>(target, process.machine().id, path, host),
-                                        std::move(signature), false);
+                                        std::move(signature), false, path);
 }
 
 }  // namespace holdfast::sim

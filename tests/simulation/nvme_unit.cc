@@ -1,4 +1,4 @@
-// The reservation commands of a LogicalUnit that is an NVMe namespace, as the Linux target executes them.
+// The reservation commands of a LogicalUnit that is an NVMe namespace. TargetKind has the choices of targets.
 #include <algorithm>
 
 #include "base/bytes.h"
@@ -32,6 +32,10 @@ bool LogicalUnit::is_any_in_flight(const std::vector<uint64_t>& writes) const {
   return std::ranges::any_of(writes, [this](uint64_t id) { return flying_.contains(id); });
 }
 
+void LogicalUnit::stop_awaiting(const std::vector<uint64_t>& writes) {
+  if (awaited_ == writes) awaited_.clear();
+}
+
 bool LogicalUnit::defers(const Request& request) const {
   return request.cdb[0] == nvme_in_cdb && request.cdb[1] != nvme::opcode::reservation_report &&
          kind_.serializes && is_any_in_flight(awaited_);
@@ -39,23 +43,27 @@ bool LogicalUnit::defers(const Request& request) const {
 
 Answer LogicalUnit::nvme_report() const {
   constexpr size_t entry_bytes = 64;
+  const size_t controllers = kind_.lists_each_controller ? 2 : 1;
   Answer out;
-  out.data.resize((keys_.size() + 1) * entry_bytes);
+  out.data.resize((keys_.size() * controllers + 1) * entry_bytes);
   uint8_t* entry = as_u8(out.data);
   put_le(entry, generation_, 4);
   put_le(entry + 4, nvme::type_code(type_), 1);
-  put_le(entry + 5, keys_.size(), 2);
-  for (const auto& [host, key] : keys_) {
-    entry += entry_bytes;
-    entry[2] = host == holder_ ? 1 : 0;
-    put_le(entry + 8, key.value, 8);
-    put_le(entry + 16, host, 4);
-  }
+  put_le(entry + 5, keys_.size() * controllers, 2);
+  for (size_t controller = 0; controller < controllers; ++controller)
+    for (const auto& [host, key] : keys_) {
+      entry += entry_bytes;
+      entry[2] = host == holder_ ? 1 : 0;
+      put_le(entry + 8, key.value, 8);
+      put_le(entry + 16, host, 4);
+    }
   return out;
 }
 
 // A host never waits for its own writes, unless it removes its own registration.
 Answer LogicalUnit::nvme_preempt(Nexus host, ReservationKey victim) {
+  using Abort = TargetKind::Abort;
+  if (kind_.abort == Abort::missing) return {nvme_invalid_field};
   if (holder_ == host && kind_.lax) return {};
   if (holder_key() == victim) holder_ = host;
   std::vector<Nexus> removed;
@@ -63,7 +71,8 @@ Answer LogicalUnit::nvme_preempt(Nexus host, ReservationKey victim) {
     if (key == victim && other != holder_) removed.push_back(other);
   if (removed.empty()) return holder_key() == victim || kind_.lax ? Answer{} : reservation_conflict();
   ++generation_;
-  for (const Nexus other : removed) drop(other, !kind_.abort_waits);
+  for (const Nexus other : removed) drop(other, kind_.abort == Abort::discards);
+  if (kind_.abort == Abort::ignored) return {};
   Answer out;
   for (const auto& [id, write] : flying_)
     if (is_in(write.nexus, removed)) out.awaited.push_back(id);
@@ -71,19 +80,30 @@ Answer LogicalUnit::nvme_preempt(Nexus host, ReservationKey victim) {
   return out;
 }
 
+Answer LogicalUnit::nvme_register(Nexus host, uint8_t word, ReservationKey given, ReservationKey wanted) {
+  const ReservationKey present = keys_.contains(host) ? keys_.at(host) : ReservationKey{};
+  const uint8_t action = word & 7;
+  const bool ignores_key = (word & 8) != 0;
+  const bool allowed = action == 0   ? present.is_none() || present == wanted
+                       : ignores_key ? !present.is_none() || !kind_.replace_needs_registration
+                                     : !present.is_none() && present == given;
+  if (!allowed) return reservation_conflict();
+  if (action == 1) return enroll(host, {});
+  return present == wanted && !kind_.same_key_counts ? Answer{} : enroll(host, wanted);
+}
+
 Answer LogicalUnit::execute_nvme(Nexus host, const Request& request) {
+  if (kind_.separate_gateways && request.cdb[2] != 0) {
+    if (!second_gateway_)
+      second_gateway_ = std::make_unique<LogicalUnit>(bytes_, nvme_kind(kind_.nvme), name_);
+    return second_gateway_->execute_nvme(host, request);
+  }
   const uint8_t opcode = request.cdb[1], action = request.cdb[4] & 7;
   if (opcode == nvme::opcode::reservation_report) return nvme_report();
   const std::string& data = *request.data;
   const ReservationKey given{get_le(as_u8(data), 8)}, other{data.size() > 8 ? get_le(as_u8(data) + 8, 8) : 0};
-  const ReservationKey present = keys_.contains(host) ? keys_.at(host) : ReservationKey{};
-  const bool registers = opcode == nvme::opcode::reservation_register;
-  if (registers && action == 0)
-    return present.is_none() || present == other ? enroll(host, other) : reservation_conflict();
-  const bool ignores_key = registers && (request.cdb[4] & 8) != 0;
-  if (ignores_key ? present.is_none() && kind_.lax : present.is_none() || present != given)
-    return reservation_conflict();
-  if (registers) return enroll(host, action == 1 ? ReservationKey{} : other);
+  if (opcode == nvme::opcode::reservation_register) return nvme_register(host, request.cdb[4], given, other);
+  if (!keys_.contains(host) || keys_.at(host) != given) return reservation_conflict();
   if (opcode == nvme::opcode::reservation_release) {
     if (action == 1) give_away();
     if (holder_ == host) release(host);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/version.h"
 #include "simulation/scenes.h"
 
 namespace holdfast::sim {
@@ -436,13 +437,20 @@ Plan random_plan(uint64_t seed, int nodes) {
 void use_nvme(Plan* plan) {
   Random random(plan->world.seed ^ 0x4e564d65ULL);
   WorldConfig& world = plan->world;
-  TargetKind kind = nvme_kind(random.chance(75) ? TargetKind::Nvme::tcp : TargetKind::Nvme::other_fabric);
-  kind.abort_waits = random.chance(80);
+  TargetKind kind = nvme_kind(random.chance(75) ? TargetKind::Nvme::tcp : TargetKind::Nvme::fixed_host_ids);
+  kind.abort = random.chance(80) ? TargetKind::Abort::waits : TargetKind::Abort::discards;
+  // A short limit takes the place of SPDK's 10 s, because simulated writes are rarely that slow.
+  if (random.chance(40)) kind.abort_limit = Duration::milliseconds(random.chance(50) ? 50 : 1000);
+  kind.serializes = random.chance(50);
   kind.lax = random.chance(30);
+  kind.persistent = world.kind.persistent;
+  kind.replace_needs_registration = random.chance(30);
+  kind.same_key_counts = random.chance(50);
+  kind.lists_each_controller = random.chance(30);
   const uint64_t mixed = random.below(8);
   world.disk_kind = mixed == 0 ? world.kind : kind;
-  world.disk_kind->serializes = random.chance(50);  // Only the target of a quorum is tested for this.
   if (mixed != 1) world.kind = kind;
+  world.level = functional_level_max;  // Below level 5, a quorum has no marked keys.
   // Most takeovers should meet a write in flight.
   if (random.chance(50)) plan->steps.insert(plan->steps.begin(), {0, "lun-faults 1 0 0 500"});
 }

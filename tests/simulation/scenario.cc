@@ -103,6 +103,7 @@ class Play {
 
   // world nodes=3 spares=0 networks=2 disks=1 seed=1 abort=0|1 nexus=same|new memory=kept|lost log=empty|full
   // gates=0|1 quorum=kernel|libiscsi paths=1|2 clients=NETWORK watchdogs=COUNT nvme=tcp|fc
+  // target=spdk|no-abort|gateways (after nvme) level=NUMBER
   std::string make_world(std::istream& words) {
     if (world_) return "the world exists already";
     config_.keep_log = true;
@@ -129,7 +130,15 @@ class Play {
       else if (name == "reset")
         config_.reserves_by_itself = config_.kind.has_reset = value == "1";
       else if (name == "nvme")
-        use_nvme(value == "tcp" ? TargetKind::Nvme::tcp : TargetKind::Nvme::other_fabric);
+        use_nvme(value == "tcp" ? TargetKind::Nvme::tcp : TargetKind::Nvme::fixed_host_ids);
+      else if (name == "target" && value == "spdk")
+        config_.disk_kind->abort_limit = config_.kind.abort_limit = Duration::seconds(1);
+      else if (name == "target" && value == "no-abort")
+        config_.disk_kind->abort = TargetKind::Abort::missing;
+      else if (name == "target" && value == "gateways")
+        config_.disk_kind->separate_gateways = true;
+      else if (name == "level")
+        config_.level = static_cast<uint32_t>(atoi(value.c_str()));
       else if (name == "nexus")
         config_.kind.same_nexus = value == "same";
       else if (name == "memory")
@@ -149,8 +158,9 @@ class Play {
   }
 
   void use_nvme(TargetKind::Nvme fabric) {
-    config_.disk_kind = config_.kind = nvme_kind(fabric);
-    config_.disk_kind->serializes = config_.reserves_by_itself = false;
+    config_.kind = nvme_kind(fabric);
+    config_.kind.serializes = config_.reserves_by_itself = false;
+    config_.disk_kind = config_.kind;
   }
 
   // cluster [IDS]: these start, and come together.

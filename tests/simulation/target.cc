@@ -156,10 +156,19 @@ void Session::execute(Target& target, Nexus nexus, const Request& request, const
         target, [&target, request] { return target.lun.defers(request); },
         [&target, nexus, request, ticket] { execute(target, nexus, request, ticket); });
   Answer done = target.lun.execute(nexus, request);
-  if (!done.awaited.empty())
+  if (!done.awaited.empty()) {
+    const Duration limit = target.lun.kind().abort_limit;
+    const Instant until = limit.ns == 0 ? Instant::infinite() : target.time().now() + limit;
     return wait_at_target(
-        target, [&target, writes = done.awaited] { return target.lun.is_any_in_flight(writes); },
-        [ticket] { answer(ticket, {}); });
+        target,
+        [&target, until, writes = done.awaited] {
+          return target.lun.is_any_in_flight(writes) && target.time().now() < until;
+        },
+        [&target, ticket, writes = done.awaited] {
+          target.lun.stop_awaiting(writes);
+          answer(ticket, target.lun.is_any_in_flight(writes) ? Answer{nvme_interrupted} : Answer{});
+        });
+  }
   if (done.write == 0) return answer(ticket, std::move(done));
   target.time().after(target.landing(), [&target, boot = target.boots(), id = done.write, ticket] {
     target.arrive([&target, boot, id, ticket] {

@@ -46,7 +46,8 @@ World::World(const WorldConfig& config)
   spare_->lun.on_landed = [this](const LogicalUnit::Write&) {
     checker_.broken("I3: the quorum was written to a data disk");
   };
-  format_cluster(quorum_.target->lun, config.nodes - config.spares, config.networks, config.full_log);
+  format_cluster(quorum_.target->lun, config.nodes - config.spares, config.networks, config.full_log,
+                 config.level);
   if (!config.kind.has_reset) reserve_if_idle(*quorum_.target);  // as 'holdfast cluster create' does
   for (int d = 1; d <= config.disks; ++d) {
     auto disk = std::make_unique<Target>(time_, random_.next(), data_disk_bytes,

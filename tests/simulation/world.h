@@ -33,6 +33,7 @@ struct WorldConfig {
   TargetKind kind;
   std::optional<TargetKind> disk_kind;        // if the data LUNs differ from the quorum LUN
   bool full_log = false;                      // on the quorum LUN, in the beginning
+  uint32_t level = 3;                         // the functional level at the start
   int bulk_items = core::bulk_items_default;  // of a transaction that takes a step for each stage
   bool gates = false;                         // the kernels have write gates
   bool reserves_by_itself = true;  // the administrator runs 'holdfast disk reserve' without a scripted step

@@ -33,14 +33,16 @@ void World::confirm_stuck_disks() {
   };
   for (auto& disk : disks_) {
     // Without a second host id, a node that is the only possible owner cannot take its own disk back.
-    bool is_unused = healed_ && disk->lun.kind().nvme == TargetKind::Nvme::other_fabric;
+    bool is_unused = healed_ && disk->lun.kind().nvme == TargetKind::Nvme::fixed_host_ids;
     for (int id = 1; id <= nodes(); ++id) is_unused = is_unused && !machine(id).mounted(*disk);
     const nvme::Writes writes = nvme::writes_in_flight(disk->lun.holder_key());
     watch(*disk, writes == nvme::Writes::unknown || (writes == nvme::Writes::of_holder && is_unused));
   }
   // A node may be stuck at the former quorum LUN, which leads it to the present one.
   for (const Quorum* quorum : {&quorum_, &second_quorum_})
-    if (config_.kind.nvme == TargetKind::Nvme::other_fabric) watch(*quorum->target, any_member() == 0);
+    watch(*quorum->target,
+          nvme::writes_in_flight(quorum->target->lun.holder_key()) == nvme::Writes::unknown ||
+              (config_.kind.nvme == TargetKind::Nvme::fixed_host_ids && any_member() == 0));
 }
 
 }  // namespace holdfast::sim
