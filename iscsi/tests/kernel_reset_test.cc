@@ -15,7 +15,7 @@
 namespace holdfast::scsi {
 namespace {
 
-using Support = KernelReset::Options::Support;
+using Support = KernelReset::Support;
 constexpr Duration long_limit = Duration::seconds(20), short_limit = Duration::milliseconds(30);
 
 class KernelResetTest : public testing::Test {
@@ -25,7 +25,7 @@ class KernelResetTest : public testing::Test {
   std::string turn_file() const { return directory_ + "/host0"; }
   KernelReset disk(std::function<int(Duration)> send, Support support = Support::certain,
                    bool goes_first = false) const {
-    return KernelReset({"/dev/sdx", turn_file(), goes_first, support, std::move(send)});
+    return KernelReset({"/dev/sdx", turn_file(), directory_ + "/lun", goes_first, support, std::move(send)});
   }
   // The kernel gives the results in `results`, which must be used up exactly.
   KernelReset scripted(std::deque<int>& results, Support support = Support::certain) const {
@@ -79,19 +79,29 @@ TEST_F(KernelResetTest, ACollisionIsNeitherDoneNorUnsupported) {
   std::deque<int> results{EIO, EAGAIN, EIO, EIO, 0};
   EXPECT_EQ(code_of(scripted(results).run(long_limit)), ErrorCode::busy);
   EXPECT_EQ(code_of(scripted(results, Support::unknown).run(long_limit)), ErrorCode::busy);
-  EXPECT_EQ(code_of(scripted(results, Support::likely).run(long_limit)), ErrorCode::ok);
+  EXPECT_EQ(code_of(scripted(results, Support::unknown).run(long_limit)), ErrorCode::ok);
 }
 
 TEST_F(KernelResetTest, ATargetMayRefuseAResetBesideAnAbandonedReset) {
   std::deque<int> results{ETIMEDOUT, EIO};
-  auto reset = scripted(results, Support::likely);
+  auto reset = scripted(results, Support::unknown);
   EXPECT_EQ(code_of(reset.run(long_limit)), ErrorCode::timeout);
   EXPECT_EQ(code_of(reset.run(long_limit)), ErrorCode::busy);
 }
 
 TEST_F(KernelResetTest, AMissingResetIsRecognized) {
-  for (const Support support : {Support::unknown, Support::likely})
-    EXPECT_EQ(code_of(disk([](Duration) { return EIO; }, support).run(long_limit)), ErrorCode::unsupported);
+  std::deque<int> once{EIO}, repeated{EIO, EIO, EIO, EIO};
+  EXPECT_EQ(code_of(scripted(once, Support::absent).run(long_limit)), ErrorCode::unsupported);
+  EXPECT_EQ(code_of(scripted(repeated, Support::unknown).run(long_limit)), ErrorCode::unsupported);
+  EXPECT_TRUE(repeated.empty());
+  EXPECT_TRUE(is_driver_without_reset("storvsc_host"));
+  EXPECT_FALSE(is_driver_without_reset("qla2xxx"));
+}
+
+TEST_F(KernelResetTest, ALunThatWasResetOnceKeepsItsReset) {
+  std::deque<int> results{0};
+  EXPECT_EQ(code_of(scripted(results, Support::unknown).run(long_limit)), ErrorCode::ok);
+  EXPECT_EQ(code_of(disk([](Duration) { return EIO; }, Support::unknown).run(long_limit)), ErrorCode::busy);
 }
 
 TEST_F(KernelResetTest, DisksTakeTurns) {

@@ -13,6 +13,7 @@
 #include <future>
 #include <thread>
 
+#include "base/io/file_io.h"
 #include "base/io/local_socket.h"
 #include "base/strings.h"
 #include "iscsi/block/disk_name.h"
@@ -136,6 +137,14 @@ bool is_on_linux_iscsi_target(const std::string& device) {
   return known.is_linux_target() && disk::iscsi_session(device).has_value();
 }
 
+bool is_driver_without_reset(const std::string& driver) {
+  return driver.starts_with("storvsc") || driver == "megaraid_sas";
+}
+
+KernelReset::Support KernelReset::support() const {
+  return access(options_.success_file.c_str(), F_OK) == 0 ? Support::certain : options_.support;
+}
+
 // Linux' iSCSI initiator takes any answer for the answer to the current reset, including the late answer to
 // an abandoned reset of another disk. A reset has therefore finished only when this disk has more answers
 // than such resets could explain.
@@ -152,9 +161,10 @@ Status KernelReset::run(Duration limit) {
     RETURN_IF_ERROR(turn.write(abandoned));
     if (error == 0 && credit_ > abandoned.count) {
       credit_ = 0;
-      return {};
+      const Descriptor created(::open(options_.success_file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+      return created.get() < 0 ? Status(file_error("create", options_.success_file)) : Status{};
     }
-    const bool may_collide = error == EIO && options_.support == Options::Support::likely;
+    const bool may_collide = error == EIO && support() == Support::unknown;
     if (may_collide && abandoned.count > 0) return explain(EAGAIN);
     if (may_collide && ++refusals < refusals_max)
       sleep_for(refusal_pause);
@@ -172,7 +182,7 @@ Status KernelReset::explain(int error) const {
   if (error == EACCES || error == EPERM)
     return fail(ErrorCode::permission, fmt::format("Device {} may not be reset by this process", device),
                 error, "Run the command as root");
-  if (error == EAGAIN || error == EBUSY || options_.support == Options::Support::certain)
+  if (error == EAGAIN || error == EBUSY || support() == Support::certain)
     return fail(ErrorCode::busy, fmt::format("Cannot reset device {}: its adapter is busy", device), error,
                 "Try again in a few seconds");
   return fail(ErrorCode::unsupported, fmt::format("Device {} cannot be reset", device), error);

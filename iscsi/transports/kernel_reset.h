@@ -17,15 +17,20 @@ int send_kernel_reset(int fd, Duration limit);
 // Returns true if the kernel disk `device` belongs to Linux' own iSCSI target. Sends no command.
 bool is_on_linux_iscsi_target(const std::string& device);
 
+// `driver` is the proc_name of a SCSI host.
+bool is_driver_without_reset(const std::string& driver);
+
 // The resets of one disk. Not thread-safe.
 class KernelReset {
  public:
+  // The kernel reports a collision, a broken session and a missing reset all as EIO.
+  enum class Support : uint8_t { absent, unknown, certain };
   struct Options {
-    std::string device;       // for messages
-    std::string turn_file;    // shared by all disks of one SCSI host, and created if it is missing
-    bool goes_first = false;  // takes its turn before the disks without this flag
-    // The kernel reports a collision, a broken session and a missing reset with the same errno.
-    enum class Support : uint8_t { unknown, likely, certain } support = Support::unknown;
+    std::string device;        // for messages
+    std::string turn_file;     // shared by all disks of one SCSI host, and created if it is missing
+    std::string success_file;  // of this LUN; created when a reset succeeds
+    bool goes_first = false;   // takes its turn before the disks without this flag
+    Support support = Support::unknown;
     std::function<int(Duration limit)> send;  // like send_kernel_reset()
   };
   explicit KernelReset(Options options) : options_(std::move(options)) {}
@@ -38,6 +43,7 @@ class KernelReset {
 
  private:
   Status explain(int error) const;
+  Support support() const;
 
   const Options options_;
   // The resets of this disk that were answered or abandoned since the last change or the last success.

@@ -19,7 +19,8 @@
 #include <iscsi/scsi-lowlevel.h>
 #undef static_assert  // libiscsi 1.20 defines a macro that breaks the C++ headers.
 
-#include "iscsi/block/iscsi_session.h"
+#include "base/stable_id.h"
+#include "iscsi/block/disk_name.h"
 #include "iscsi/scsi/sense.h"
 #include "iscsi/scsi/transport.h"
 #include "iscsi/transports/block_queue.h"
@@ -194,17 +195,20 @@ Status SgTransport::lun_reset(const Deadline& deadline) {
     int host = 0;
     if (ioctl(fd_, get_host_number, &host) != 0)
       return lost(ErrorCode::connection_lost, "LOGICAL UNIT RESET", "the disk has no host adapter", errno);
-    using Support = KernelReset::Options::Support;
+    using Support = KernelReset::Support;
     std::error_code ignored;
     const std::string device = std::filesystem::weakly_canonical(name_, ignored);
-    reset_.emplace(
-        KernelReset::Options{.device = name_,
-                             .turn_file = fmt::format("/run/holdfast/resets/host{}", host),
-                             .goes_first = is_quorum_,
-                             .support = is_on_linux_iscsi_target(device) ? Support::certain
-                                        : disk::iscsi_session(device)    ? Support::likely
-                                                                         : Support::unknown,
-                             .send = [this](Duration limit) { return send_kernel_reset(fd_, limit); }});
+    const std::string identity = disk::identity_of("/sys", base_name(device)),
+                      driver = disk::attribute(fmt::format("/sys/class/scsi_host/host{}/proc_name", host));
+    reset_.emplace(KernelReset::Options{
+        .device = name_,
+        .turn_file = fmt::format("/run/holdfast/resets/host{}", host),
+        .success_file = "/run/holdfast/resets/lun-" + stable_id(identity.empty() ? device : identity),
+        .goes_first = is_quorum_,
+        .support = is_on_linux_iscsi_target(device)  ? Support::certain
+                   : is_driver_without_reset(driver) ? Support::absent
+                                                     : Support::unknown,
+        .send = [this](Duration limit) { return send_kernel_reset(fd_, limit); }});
   }
   return reset_->run(deadline.left());
 }
