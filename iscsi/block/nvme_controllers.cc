@@ -33,10 +33,11 @@ NvmeController read_controller(const std::string& sys, const std::string& disk) 
   out.host_nqn = value("hostnqn");
   out.host_id = value("hostid");
   out.keep_alive = Duration::seconds(to_number<int32_t>(value("kato")).value_or(0));
-  out.live = value("state") == "live";
+  const bool was_live = value("state") == "live";
+  out.secured = is_set("dhchap_secret") || is_set("tls_key") || is_set("tls_configured_key");
+  out.live = was_live && value("state") == "live";  // tls_key is empty while the controller reconnects
   const std::string access = attribute(block + "ana_state");
   out.works = out.live && (access.empty() || access.ends_with("optimized"));
-  out.secured = is_set("dhchap_secret") || is_set("tls_key");
   out.fails_fast = to_number<uint32_t>(value("fast_io_fail_tmo")).has_value();
   return out;
 }
@@ -100,8 +101,8 @@ std::string nvme_advice(const std::vector<NvmeController>& controllers) {
   const auto waits = std::ranges::find(controllers, false, &NvmeController::fails_fast);
   if (waits == controllers.end()) return {};
   return fmt::format(
-      "controller {} has no fast_io_fail_tmo, so a file system hangs for minutes if all paths fail. Connect "
-      "with: nvme connect --fast_io_fail_tmo=30",
+      "controller {0} has no fast_io_fail_tmo, so a file system hangs for minutes if all paths fail. Add the "
+      "udev rule of the NVMe guide, and run: echo 30 >/sys/class/nvme/{0}/fast_io_fail_tmo",
       waits->name);
 }
 

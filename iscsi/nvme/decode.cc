@@ -44,7 +44,9 @@ std::pair<ErrorCode, const char*> meaning_of(uint16_t status) {
       return {ErrorCode::not_found, "the namespace does not exist"};
     case 0x020:
       return {ErrorCode::permission, "the namespace is write protected"};
-    case 0x021:
+    case 0x184:
+      return {ErrorCode::permission, "the target does not admit this host"};
+    case status_interrupted:
     case status_not_ready:
     case 0x084:
       return {ErrorCode::busy, "the namespace is not ready"};
@@ -115,6 +117,7 @@ Status decode_namespace(const std::string& page, scsi::Capabilities* out) {
   for (size_t code = 1; code < reservation_types.size(); ++code)
     if ((offered >> code & 1) != 0) out->types_mask |= 1 << static_cast<int>(reservation_types[code]);
   out->persistent_reservations = out->persistent_reservations && out->types_mask != 0;
+  // NVMe requires both commands, and has no way to ask for them. Some targets lack the first.
   out->preempt_and_abort = out->read_full_status = out->persistent_reservations;
   return {};
 }

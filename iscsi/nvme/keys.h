@@ -1,10 +1,13 @@
-// The key that holds an NVMe data disk also records which writes may be in flight. The record survives the
+// The key that holds an NVMe namespace also records which writes may be in flight. The record survives the
 // failure of any node. See docs/internals/protocols/nvme.md.
 #pragma once
 
 #include "base/ids.h"
 
 namespace holdfast::nvme {
+
+// From this functional level on, all nodes know that the key of a quorum can be marked.
+constexpr uint64_t level_of_marked_quorum = 5;
 
 enum class Writes : uint8_t {
   of_holder,  // The ordinary key of an owner.

@@ -27,14 +27,26 @@ Status NvmeLun::run(const Command& command, const Deadline& deadline) {
   if (!is_open())
     return fail(ErrorCode::unreachable, fmt::format("This node is not connected to {}", name_), 0,
                 "Check the paths with: nvme list-subsys");
-  // A command that the target has deferred has not run. It is repeated for up to 155 ms.
+  // A command that the target has deferred is repeated for up to 155 ms. A preempt is never repeated: SPDK
+  // hands the reservation over, and reports an interruption if the writes of the victim take too long.
+  const bool is_preempt = !command.admin && command.opcode == opcode::reservation_acquire &&
+                          (command.words[0] & 7) == action_preempt_and_abort;
   constexpr Duration pause_max = Duration::milliseconds(80);
   for (Duration pause = Duration::milliseconds(5);; pause = pause * 2) {
     HOLDFAST_TRY(const Completion done, transport_->execute(command, deadline));
     Status result = check_status(done.status, command.name, name_);
     if (result) return {};
+    if (is_preempt && done.status == status_interrupted)
+      result = fail(ErrorCode::cancelled,
+                    fmt::format("{} interrupted {}, so writes of the previous holder may be pending", name_,
+                                command.name));
+    if (is_preempt && result.error().code == ErrorCode::unsupported)
+      return fail(ErrorCode::unsupported,
+                  fmt::format("{} has no Preempt and Abort, so it cannot fence a node (status {:#05x})",
+                              name_, done.status),
+                  0, "Update the software of the target, or use other storage");
     if (result.error().uncertain() || is_inaccessible(done.status)) close();
-    if (!is_open() || result.error().code != ErrorCode::busy || pause > pause_max ||
+    if (!is_open() || is_preempt || result.error().code != ErrorCode::busy || pause > pause_max ||
         pause * 2 > deadline.left())
       return result;
     sleep_for(pause);
@@ -65,12 +77,11 @@ Status NvmeLun::learn_namespace(const Deadline& deadline) {
 }
 
 Status NvmeLun::open(Duration limit) {
-  const Deadline deadline(limit);
-  Status opened = transport_->open(deadline).and_then([&](const Connection& connection) {
+  Status opened = transport_->open(Deadline(limit)).and_then([&](const Connection& connection) {
     namespace_id_ = connection.namespace_id;
     known_ = {};
     known_.nvme = {connection.host_id, connection.has_own_host_id, connection.fabric, connection.advice};
-    return learn_namespace(deadline);
+    return learn_namespace(Deadline(std::max(limit, controller_start_max)));
   });
   if (opened) return {};
   close();

@@ -8,7 +8,8 @@ namespace holdfast::nvme {
 
 class NvmeLun : public scsi::Lun {
  public:
-  // open() fails unless the namespace has the identity in `attachment`, if that names one.
+  // open() fails unless the namespace has the identity in `attachment`, if that names one. A slow
+  // controller can make open() exceed its limit: see controller_start_max.
   NvmeLun(const scsi::Attachment& attachment, std::unique_ptr<Transport> transport);
 
   Status open(Duration limit) override;

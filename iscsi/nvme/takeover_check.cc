@@ -31,17 +31,16 @@ class TakeoverCheck {
  public:
   TakeoverCheck(uint16_t tag, Duration limit) : tag_(tag), limit_(limit) {}
 
-  Status run(const std::vector<scsi::Attachment>& paths) {
+  Result<bool> run(const std::vector<scsi::Attachment>& paths) {
     HOLDFAST_TRY(second_, connect_as(paths, "", limit_));
-    HOLDFAST_TRY(third_, connect_as(paths, "", limit_));
     RETURN_IF_ERROR(connect_victim(paths));
     HOLDFAST_TRY(const auto before, victim_->read_reservation(limit_));
-    const Status checked = take_and_change_key(before).and_then([&] { return preempt_during_write(); });
+    const Result<bool> checked = take_and_change_key(before).and_then([&] { return preempt_during_write(); });
     if (before.held()) return checked;
     const Status cleared = connect_as(paths, "", limit_).and_then([&](const auto& lun) {
       return scsi::clear_all(*lun, limit_);
     });
-    return checked ? cleared : checked;
+    return checked && !cleared ? fail(cleared.error()) : checked;
   }
 
  private:
@@ -54,7 +53,8 @@ class TakeoverCheck {
       may_send_data_.wait();
     };
     Status opened;
-    for (const auto& path : paths) {
+    for (scsi::Attachment path : paths) {
+      path.nvme.host_id.clear();
       victim_ = std::make_unique<NvmeLun>(path, make_tcp_transport(path, withhold));
       if ((opened = victim_->open(limit_))) break;
     }
@@ -75,38 +75,24 @@ class TakeoverCheck {
     return is_conflict(written) ? Status{} : written;
   }
 
-  // Takes the reservation from the second host, as soon as that has it.
-  Status preempt_second() {
-    for (const Deadline deadline(limit_);; sleep_for(Duration::milliseconds(5))) {
-      HOLDFAST_TRY(const auto now, third_->read_reservation(limit_));
-      if (now.key == key(2)) break;
-      if (deadline.passed()) return misbehaves("a preempt does not find a holder that has changed its key");
-    }
-    RETURN_IF_ERROR(third_->register_key({}, key(3), limit_));
-    return third_->preempt(key(3), key(2), exclusive, true, limit_);
-  }
-
-  Status preempt_during_write() {
+  Result<bool> preempt_during_write() {
     auto write = std::async(std::launch::async, [this] { return rewrite(*victim_); });
     if (asked_for_data_.get_future().wait_for(std::chrono::nanoseconds(limit_.ns)) !=
         std::future_status::ready) {
       send_data_.set_value();
-      return write.get().and_then([] { return Status(misbehaves("a write completes without its data")); });
+      RETURN_IF_ERROR(write.get());
+      return misbehaves("a write completes without its data");
     }
-    auto first = std::async(std::launch::async,
-                            [this] { return second_->preempt(key(2), key(1), exclusive, true, limit_); });
-    auto next = std::async(std::launch::async, [this] { return preempt_second(); });
-    const bool next_was_early = next.wait_for(withheld_for) == std::future_status::ready;
-    const bool first_was_early = first.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+    auto preempt = std::async(std::launch::async,
+                              [this] { return second_->preempt(key(2), key(1), exclusive, true, limit_); });
+    const bool was_early = preempt.wait_for(withheld_for) == std::future_status::ready;
     send_data_.set_value();
     const bool written = write.get().has_value();
-    // The third host may have taken the reservation before the second confirmed its own preempt.
-    if (const Status taken = first.get(); !taken && !is_conflict(taken)) return taken;
-    RETURN_IF_ERROR(next.get());
-    if (written && (first_was_early || next_was_early))
-      return misbehaves("a write of the old holder completes after the takeover");
+    RETURN_IF_ERROR(preempt.get());
+    if (written && was_early) return misbehaves("a write of the old holder completes after the takeover");
     if (rewrite(*victim_)) return misbehaves("a preempted host can write");
-    return rewrite(*third_);
+    RETURN_IF_ERROR(rewrite(*second_));
+    return !was_early;
   }
 
   const uint16_t tag_;
@@ -115,12 +101,12 @@ class TakeoverCheck {
   std::once_flag asked_once_;
   std::promise<void> asked_for_data_, send_data_;
   const std::shared_future<void> may_send_data_ = send_data_.get_future();
-  std::unique_ptr<Lun> victim_, second_, third_;
+  std::unique_ptr<Lun> victim_, second_;
 };
 
 }  // namespace
 
-Status check_takeover(const std::vector<scsi::Attachment>& paths, uint16_t tag, Duration limit) {
+Result<bool> check_takeover(const std::vector<scsi::Attachment>& paths, uint16_t tag, Duration limit) {
   return TakeoverCheck(tag, limit).run(paths);
 }
 

@@ -89,11 +89,10 @@ class TcpTransport : public Transport {
   }
 
   // Returns the controller id.
-  Result<uint16_t> connect_queue(std::optional<TcpQueue>& queue, uint16_t queue_id, uint16_t controller,
-                                 const Deadline& deadline) {
+  Result<uint16_t> connect_queue(std::optional<TcpQueue>& queue, Descriptor socket, uint16_t queue_id,
+                                 uint16_t controller, const Deadline& deadline) {
     constexpr uint32_t entries = 31;  // zero-based; the smallest admin queue
     constexpr size_t name_bytes_max = 223;
-    HOLDFAST_TRY(Descriptor socket, dial(attachment_, deadline));
     RETURN_IF_ERROR(queue.emplace(std::move(socket)).start(deadline));
     std::string data(1024, '\0');
     HOLDFAST_TRY(const std::string host_id, uuid_bytes(host_id_));
@@ -131,10 +130,13 @@ class TcpTransport : public Transport {
     }
   }
 
-  Status connect(const Deadline& deadline) {
+  Status connect(const Deadline& dial_deadline) {
     constexpr uint16_t any_controller = 0xffff;
     constexpr uint32_t feature_queues = 0x07, feature_keep_alive = 0x0f;
-    HOLDFAST_TRY(const uint16_t controller, connect_queue(admin_, 0, any_controller, deadline));
+    HOLDFAST_TRY(Descriptor socket, dial(attachment_, dial_deadline));
+    const Deadline deadline(std::max(dial_deadline.left(), controller_start_max));
+    HOLDFAST_TRY(const uint16_t controller,
+                 connect_queue(admin_, std::move(socket), 0, any_controller, deadline));
     RETURN_IF_ERROR(enable_controller(deadline));
     // The target may round the keep-alive time up.
     HOLDFAST_TRY(
@@ -148,7 +150,8 @@ class TcpTransport : public Transport {
     capsule_data_bytes_ = decode_capsule_data_bytes(page);
     RETURN_IF_ERROR(
         run(*admin_, {"Set Features", true, opcode::set_features, 0, {feature_queues}}, deadline));
-    return connect_queue(io_, 1, controller, deadline).map([](uint16_t) {});
+    HOLDFAST_TRY(socket, dial(attachment_, deadline));
+    return connect_queue(io_, std::move(socket), 1, controller, deadline).map([](uint16_t) {});
   }
 
   // An unanswered keep-alive is also how a silent path is detected while a command waits.

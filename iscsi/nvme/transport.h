@@ -15,6 +15,9 @@ namespace holdfast::nvme {
 
 using scsi::Deadline;
 
+// A controller that has accepted the TCP connection gets at least this long to become usable.
+constexpr Duration controller_start_max = Duration::seconds(5);
+
 namespace opcode {
 // Admin queue.
 constexpr uint8_t get_log_page = 0x02, identify = 0x06, set_features = 0x09, get_features = 0x0a,

@@ -16,7 +16,7 @@ tl::unexpected<Error> not_shared(const ProbePath& path, const ProbePath& other) 
       ErrorCode::unsupported,
       fmt::format("path {} does not share reservations with path {}, so the storage cannot fence a node",
                   other.name, path.name),
-      0, "Use a single gateway, or storage whose gateways share SCSI-3 persistent reservations");
+      0, "Use a single gateway, or storage whose gateways share their reservations");
 }
 
 // The test of one path. Each step is recorded, and returns whether it passed.
@@ -59,19 +59,28 @@ class PathTest {
            step("the holder follows the key", holder_is(lun_, second_, type)) &&
            (paths_.size() == 1 || step("all paths show the holder", is_shown_everywhere(type))) &&
            step("a stale key is refused", refused(lun_.register_key(first_, absent_, limit_))) &&
-           step("preempting an absent key is refused",
-                refused(lun_.preempt(second_, absent_, type, false, limit_))) &&
-           step("preempt", lun_.preempt(second_, second_, type, false, limit_)) &&
-           (lun_.stands_by() || run_on_active_path(type)) &&
+           (can_.is_nvme() || run_plain_preempts(type)) && (lun_.stands_by() || run_on_active_path(type)) &&
            step("release", lun_.release(second_, type, limit_)) &&
            step("unregister", lun_.register_key(second_, {}, limit_));
   }
 
+  // The NVMe backend sends neither command.
+  bool run_plain_preempts(ReservationType type) {
+    return step("preempting an absent key is refused",
+                refused(lun_.preempt(second_, absent_, type, false, limit_))) &&
+           step("preempt", lun_.preempt(second_, second_, type, false, limit_));
+  }
+
   bool run_on_active_path(ReservationType type) {
-    return (!can_.may_abort() ||
-            step("preempt and abort", lun_.preempt(second_, second_, type, true, limit_))) &&
-           reset(type) && step("the reservation remains", holder_is(lun_, second_, type)) &&
+    return (!can_.may_abort() || preempt_and_abort(type)) && reset(type) &&
+           step("the reservation remains", holder_is(lun_, second_, type)) &&
            step("read and write", rewrite_zeros());
+  }
+
+  bool preempt_and_abort(ReservationType type) {
+    const Status done = lun_.preempt(second_, second_, type, true, limit_);
+    if (done || done.error().code == ErrorCode::unsupported) out_.has_abort = done.has_value();
+    return step("preempt and abort", done);
   }
 
   bool reset(ReservationType type) {

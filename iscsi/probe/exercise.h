@@ -2,6 +2,7 @@
 // zeros that it has read under its own reservation, and removes its keys.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,7 @@ struct ExerciseStep {
 struct CommandTest {
   std::vector<ExerciseStep> steps;  // ends with the first failed step, or with a failed cleanup
   bool lacks_reset = false;         // PREEMPT AND ABORT replaces the LUN reset
+  std::optional<bool> has_abort;    // unknown unless the target has answered PREEMPT AND ABORT
 };
 
 // The caller must have verified that the LUN is empty. A LUN with registrations fails the first step. Closed

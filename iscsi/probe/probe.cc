@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "iscsi/block/nvme_controllers.h"
 #include "iscsi/nvme/takeover_check.h"
 #include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/scsi/deadline.h"
@@ -52,9 +53,9 @@ Verdict validate_quorum(const ProbeReport& report) {
     else
       out.reasons.push_back(fmt::format("the LUN contains other data: {}", content.text()));
   }
-  if (report.capabilities.is_nvme() && nvme::tcp_paths(report.paths).empty())
+  if (report.has_fixed_host_id)
     out.warnings.emplace_back(
-        "without plain TCP, a quorum owner that has lost its connection needs another node to take over");
+        "with a fixed host id, a quorum owner that has lost its connection needs another node to take over");
   if (!report.capabilities.preempt_and_abort)
     out.warnings.push_back("without PREEMPT AND ABORT every takeover resets the LUN for all its users");
   out.suitable = out.reasons.empty();
@@ -99,14 +100,29 @@ void compare_paths(const std::vector<ProbePath>& paths, Duration limit, ProbeRep
   }
 }
 
+void examine_controllers(ProbeReport& report) {
+  const std::string& device = report.paths.front();
+  report.has_fixed_host_id = nvme::needs_kernel(report.paths);
+  if (disk::nvme_controllers(device).size() > std::max<size_t>(1, nvme::portals_of(device).size()))
+    report.not_tested.emplace_back(
+        "whether all controllers share reservations. That needs plain TCP, and access through each "
+        "controller");
+}
+
 void check_nvme_takeover(const ProbeOptions& options, ProbeReport& report) {
   constexpr const char* name = "a takeover ends the writes in flight";
   const auto paths = nvme::tcp_paths(report.paths);
-  if (paths.empty())
-    return report.not_tested.push_back(fmt::format("whether {}. That needs plain TCP", name));
-  const Status checked = nvme::check_takeover(paths, probe_tag, options.deadline);
+  const auto admitted = nvme::admits_new_hosts(paths, options.deadline);
+  report.has_fixed_host_id = !admitted.value_or(true);
+  if (report.has_fixed_host_id)
+    return report.not_tested.push_back(
+        fmt::format("whether {}. That needs plain TCP, and an array that admits further host ids", name));
+  const auto tested = admitted ? nvme::check_takeover(paths, probe_tag, options.deadline) : admitted;
+  if (!tested.value_or(true))
+    return report.not_tested.push_back(
+        fmt::format("whether {}. The target refused the write of the test, so no write was in flight", name));
   report.exercise.push_back(
-      {name, checked.has_value(), checked ? "" : checked.error().text(), report.paths.front()});
+      {name, tested.has_value(), tested ? "" : tested.error().text(), report.paths.front()});
 }
 
 void run_exercise(const std::vector<ProbePath>& paths, const ProbeOptions& options, ProbeReport& report) {
@@ -118,12 +134,15 @@ void run_exercise(const std::vector<ProbePath>& paths, const ProbeOptions& optio
     CommandTest test = test_commands(paths, report.capabilities, probe_tag, options.deadline);
     report.exercise = std::move(test.steps);
     report.lacks_reset = test.lacks_reset;
+    if (test.has_abort) report.has_abort = test.has_abort;
     if (report.capabilities.is_nvme() && report.exercise.back().passed) check_nvme_takeover(options, report);
   } else {
     const char* remedy = registered || !report.contents.empty()
                              ? "Run --exercise on an unused LUN of the same array"
                              : "Add --exercise";
-    report.not_tested.push_back(fmt::format("register, reserve, preempt, LUN reset and write. {}", remedy));
+    report.not_tested.push_back(
+        fmt::format("register, reserve, {} and write. {}",
+                    report.capabilities.is_nvme() ? "preempt and abort," : "preempt, LUN reset", remedy));
     if (paths.size() > 1 && !registered)
       report.not_tested.push_back(fmt::format("whether all paths share reservations. {}", remedy));
   }
@@ -135,6 +154,7 @@ void run_exercise(const std::vector<ProbePath>& paths, const ProbeOptions& optio
 Status examine(Lun& lun, const Deadline& deadline, ProbeReport& report) {
   report.size_bytes = lun.size_bytes();
   HOLDFAST_TRY(report.capabilities, lun.capabilities(deadline.left()));
+  if (!report.capabilities.is_nvme()) report.has_abort = report.capabilities.preempt_and_abort;
   if (report.capabilities.persistent_reservations) {
     HOLDFAST_TRY(report.registered, lun.read_keys(deadline.left()));
     HOLDFAST_TRY(report.reservation, lun.read_reservation(deadline.left()));
@@ -164,6 +184,7 @@ ProbeReport probe(const std::vector<ProbePath>& paths, const ProbeOptions& optio
   }
   if (report.capabilities.persistent_reservations) {
     compare_paths(paths, options.deadline, report);
+    if (report.capabilities.is_nvme()) examine_controllers(report);
     run_exercise(paths, options, report);
   }
   report.quorum = validate_quorum(report);

@@ -35,6 +35,8 @@ struct ProbeReport {
   std::vector<std::string> paths;
   std::vector<std::string> unshared_paths;  // These show other registrations than the first path.
   std::vector<ExerciseStep> exercise;
+  std::optional<bool> has_abort;        // PREEMPT AND ABORT; on NVMe known only after an exercise
+  bool has_fixed_host_id = false;       // NVMe: Holdfast cannot connect with a host id of its own
   bool lacks_reset = false;             // known only after an exercise
   std::vector<std::string> not_tested;  // what the cluster needs, and this probe did not try
   Verdict quorum;

@@ -57,7 +57,8 @@ std::string to_text(const ProbeReport& report) {
   out += std::string("persistent reservations: ") + yes_no(c.persistent_reservations) + "\n";
   if (c.persistent_reservations) {
     out += "  types: " + types_text(c) + "\n";
-    out += std::string("  preempt and abort: ") + yes_no(c.preempt_and_abort) + "\n";
+    out += std::string("  preempt and abort: ") +
+           (report.has_abort ? yes_no(*report.has_abort) : "not tested") + "\n";
     out += fmt::format("  survive a power loss: {}{}\n", yes_no(c.aptpl_capable),
                        c.aptpl_active ? " (active)" : "");
     out += std::string("  full status: ") + yes_no(c.read_full_status) + "\n";
@@ -70,7 +71,7 @@ std::string to_text(const ProbeReport& report) {
       out += "  reserved: " + to_string(report.reservation.key) + ", " +
              std::string(to_string(report.reservation.type)) + "\n";
   }
-  out += std::string("compare and write: ") + yes_no(c.compare_and_write) + "\n";
+  if (!c.is_nvme()) out += std::string("compare and write: ") + yes_no(c.compare_and_write) + "\n";
   if (report.contents.empty() && !report.error) out += "content: none (both ends are zero)\n";
   for (const Content& content : report.contents) out += "content: " + content.text() + "\n";
   const std::string* path = nullptr;
@@ -99,12 +100,13 @@ std::string to_json(const ProbeReport& report) {
               {"force_unit_access", c.dpofua},
               {"write_cache", c.write_cache},
               {"persistent_reservations", c.persistent_reservations},
-              {"preempt_and_abort", c.preempt_and_abort},
+              {"preempt_and_abort",
+               c.is_nvme() && !report.has_abort ? json() : json(report.has_abort.value_or(false))},
               {"read_full_status", c.read_full_status},
               {"aptpl_capable", c.aptpl_capable},
               {"aptpl_active", c.aptpl_active},
               {"all_target_ports", c.all_target_ports},
-              {"compare_and_write", c.compare_and_write},
+              {"compare_and_write", c.is_nvme() ? json() : json(c.compare_and_write)},
               {"generation", report.registered.generation},
               {"quorum", to_object(report.quorum)},
               {"data_disk", to_object(report.data_disk)}};

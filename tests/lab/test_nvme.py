@@ -135,10 +135,10 @@ def test_a_node_drains_its_own_earlier_connection(cluster, tmp_path, figures):
         return probe(cluster, owner, RECORDS)["probe"]["generation"] - before
 
     with Client(cluster, tmp_path / "acks", figures, "two restarts on one node") as client:
-        assert reservation_changes_of_a_restart() == 1, "an orderly restart only changes the key"
+        assert reservation_changes_of_a_restart() == 2, "an orderly restart only changes the key, and tests Preempt and Abort"
         owner.check("for file in /sys/class/nvme/*/reset_controller; do echo 1 >$file; done", timeout=60)
         client.progress()
-        assert reservation_changes_of_a_restart() == 6, "two key changes, two registrations and two preempts"
+        assert reservation_changes_of_a_restart() == 7, "a drain adds a key change, two registrations and two preempts"
         client.progress()
 
 

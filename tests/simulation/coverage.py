@@ -46,8 +46,8 @@ AREAS = (
         *(f"daemon/monitor/runtime/{name}.cc"
           for name in ("monitor", "resource", "resource_checks", "resource_end", "start_queue", "watchdog_feeder")))),
     Area("storage", 80, 65, (
-        *(f"daemon/resources/physical-disk/{name}.cc" for name in ("acquire", "host_fence", "retry")),
-        *(f"iscsi/{name}.cc" for name in ("scsi/scsi_lun", "scsi/paths_lun", "scsi/reset", "nvme/nvme_lun")))),
+        *(f"daemon/resources/physical-disk/{name}.cc" for name in ("acquire", "retry")),
+        *(f"iscsi/{name}.cc" for name in ("scsi/scsi_lun", "scsi/paths_lun", "scsi/reset", "nvme/nvme_lun", "nvme/host_fence", "nvme/victims")))),
 )
 #: The files in these areas that the simulation is not meant to run.
 NOT_SIMULATED = (

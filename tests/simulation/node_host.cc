@@ -141,6 +141,10 @@ NodeHost::Disk NodeHost::attach(uint32_t session) {
               session == 1 ? make_lun(supervisor_->config().quorum.device, session) : nullptr,
               [this, session](const std::string& device) {
                 return Result<std::unique_ptr<scsi::Lun>>(make_lun(device, session));
+              },
+              [this, first = supervisor_->config().quorum.device](const std::string& device) {
+                const std::string& disk = device.empty() ? first : device;
+                return make_host_fence(*program_, quorum_(disk), disk, quorum_paths_);
               })};
 }
 

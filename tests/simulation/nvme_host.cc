@@ -120,4 +120,22 @@ std::unique_ptr<scsi::Lun> make_tcp_nvme_lun(Process& process, Target& target, u
                                         std::move(signature), false, path);
 }
 
+nvme::HostFence make_host_fence(Process& process, Target& target, const std::string& disk, uint32_t paths) {
+  const auto connect = [&process, &target, paths](const std::string& host_id) {
+    Result<std::unique_ptr<scsi::Lun>> out = fail(ErrorCode::permission, "the array admits no other host id");
+    for (uint32_t path = 0; !out && path < paths && target.lun.kind().nvme == TargetKind::Nvme::tcp; ++path) {
+      auto lun = make_tcp_nvme_lun(process, target, path, host_id, "");
+      out = lun->open(Duration::seconds(1)).map([&] { return std::move(lun); });
+    }
+    return out;
+  };
+  auto& files = process.machine().nvme_records;
+  return nvme::HostFence(disk, connect,
+                         {[&files](const std::string& name) { return files[name]; },
+                          [&files](const std::string& name, const std::string& text) {
+                            files[name] = text;
+                            return Status{};
+                          }});
+}
+
 }  // namespace holdfast::sim

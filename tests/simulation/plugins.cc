@@ -149,13 +149,13 @@ class Disk final : public Simulated {
           scsi::Attachment{}, make_transport(monitor_, machine().disk(*target_), "", true)));
     disk::Claim claim{own_, {context.victim_key()}, device, command_limit, nullptr};
     claim.is_first_use = context.text("FirstStart") == "1";
-    if (target_->lun.kind().nvme == TargetKind::Nvme::tcp)
-      claim.nvme_fence = std::make_shared<disk::HostFence>(
-          [this](const std::string& host_id) -> Result<std::unique_ptr<scsi::Lun>> {
-            auto lun = make_tcp_nvme_lun(monitor_, *target_, 0, host_id, "");
-            RETURN_IF_ERROR(lun->open(command_limit));
-            return lun;
-          });
+    claim.nvme_fence = std::make_shared<nvme::HostFence>(make_host_fence(monitor_, *target_, device, 1));
+    if (target_->lun.kind().separate_gateways)
+      claim.nvme_portals = [this] {
+        disk::Luns portals;
+        portals.push_back(make_tcp_nvme_lun(monitor_, *target_, 1, host_id_of(machine().id), ""));
+        return portals;
+      };
     const auto attempt = [&](Duration, bool* answered) {
       claim.answered = std::make_shared<std::atomic<bool>>(false);
       disk::Taken paths;
@@ -180,7 +180,7 @@ class Disk final : public Simulated {
     const Session& kernel = *machine().disk(*target_);
     if (kernel.is_idle() && kernel.logins() == logins_ && !machine().has_queued_writes(*target_) &&
         !machine().mounted(*target_))
-      if (auto marked = disk::mark_drained(*luns_.front(), own_, command_limit); !marked)
+      if (auto marked = nvme::mark_drained(*luns_.front(), own_, command_limit); !marked)
         host_.warn(marked.error().text());
     return ended;
   }

@@ -4,6 +4,7 @@
 #include "base/time/clock.h"
 #include "check/probes/question.h"
 #include "iscsi/block/disk.h"
+#include "iscsi/nvme/tcp_paths.h"
 #include "monitor/runtime/monitor.h"
 #include "proto/api.pb.h"
 #include "proto/monitor.pb.h"
@@ -109,7 +110,11 @@ Status run(const Exercise& asked, api::Exercise* out) {
   order.identity = device.identity;
   if (looks) {
     std::vector<std::string> names;
-    for (const auto& path : device.paths) names.push_back(shown_device(path));
+    for (size_t i = 0; i < luns.size(); ++i) names.push_back(shown_device(device.paths[i]));
+    for (const auto& portal : nvme::portals_of(device.paths.front())) {
+      luns.push_back(scsi::make_lun(portal));
+      names.push_back(portal.text());
+    }
     add_steps(disk::test_alone(luns, names, order), out);
     return {};
   }

@@ -34,6 +34,7 @@ struct LunOp {
   ReservationKey own;      // register_key: the existing key
   ReservationKey other;    // register_key: the wanted one; preempt: the victim
   bool abort = false;      // preempt: also abort the victim's commands in flight
+  bool may_mark = false;   // preempt: all nodes know marked NVMe keys. The node runtime sets it.
   uint64_t offset_bytes = 0;
   uint64_t size_bytes = 0;  // read
   std::string data;         // write: whole blocks; durable when it completes

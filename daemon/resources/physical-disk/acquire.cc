@@ -120,16 +120,55 @@ Status check_paths_share(Luns& luns, const scsi::Lun& lun, const Claim& claim) {
   return {};
 }
 
-Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can) {
+// Tests what the next takeover needs from an NVMe target. `lun` must hold the disk. Errors: unsupported if
+// the target cannot fence. After any other error, the test has no result.
+Status test_nvme_target(scsi::Lun& lun, const Claim& claim, bool has_preempted) {
+  // A portal that has just failed must not delay a failover for long.
+  const Duration open_limit = claim.is_first_use ? claim.command_limit : Duration::milliseconds(250);
+  Status untested;
+  for (const auto& portal : claim.nvme_portals ? claim.nvme_portals() : Luns()) {
+    const auto seen =
+        portal->open(open_limit).and_then([&] { return portal->read_keys(claim.command_limit); });
+    if (!seen) untested = fail(ErrorCode::unreachable, seen.error().message);
+    if (seen && !is_in(claim.own, seen->keys))
+      return fail(ErrorCode::unsupported,
+                  "the portals do not share reservations, so the storage cannot fence a node", 0,
+                  "Connect all nodes to the same single portal, or use other storage");
+  }
+  if (!has_preempted)
+    RETURN_IF_ERROR(
+        lun.preempt(claim.own, claim.own, ReservationType::write_exclusive, true, claim.command_limit));
+  return untested;
+}
+
+// Refuses a new disk on a target that cannot fence. A disk that is in use only gets a warning.
+Status confirm_nvme_disk(scsi::Lun& lun, const Claim& claim, ReservationKey previous, std::string* warning) {
+  const bool has_preempted = !previous.is_none() && nvme::owner_key(previous).node() != claim.own.node();
+  const Status tested = test_nvme_target(lun, claim, has_preempted);
+  // A portal also lacks the key if another node has just taken the disk.
+  RETURN_IF_ERROR(verify(lun, claim.own, ReservationType::write_exclusive, claim.command_limit));
+  if (tested) return {};
+  const bool is_flaw = tested.error().code == ErrorCode::unsupported;
+  if (is_flaw && previous.is_none() && claim.is_first_use) {
+    RETURN_IF_ERROR(lun.register_key(claim.own, {}, claim.command_limit));
+    return fail("Cannot use the disk", Error(tested.error()));
+  }
+  *warning = fmt::format("{}: {}",
+                         is_flaw ? "The disk cannot fail over safely" : "Cannot test the fencing of the disk",
+                         tested.error().text());
+  return {};
+}
+
+Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can,
+            std::string* warning) {
   Duration limit = claim.command_limit;
   HOLDFAST_TRY(auto now, lun.read_reservation(limit));
   HOLDFAST_TRY(auto registered, lun.read_keys(limit));
   RETURN_IF_ERROR(judge(now, registered.keys, claim, can.data_disk_type()));
   if (claim.answered) *claim.answered = true;
   if (now.held() && can.is_nvme()) {
-    RETURN_IF_ERROR(
-        claim.nvme_fence->take(lun, {can.nvme.host_id, now.key, claim.own, claim.identity, limit}));
-    return verify(lun, claim.own, can.data_disk_type(), limit);
+    RETURN_IF_ERROR(claim.nvme_fence->take(lun, {can.nvme.host_id, now.key, claim.own, limit}));
+    return confirm_nvme_disk(lun, claim, now.key, warning);
   }
   HOLDFAST_TRY(const bool only_reset, now.held() ? Result<bool>(false) : check_may_reserve(lun, claim, can));
   RETURN_IF_ERROR(join(lun, claim));
@@ -142,7 +181,7 @@ Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabili
       if (!ours) return done;
     }
     // A new NVMe disk can be written only by its holder.
-    if (can.is_nvme()) return verify(lun, claim.own, can.data_disk_type(), limit);
+    if (can.is_nvme()) return confirm_nvme_disk(lun, claim, {}, warning);
     reset = true;  // whoever held it before may have commands in flight
   } else if (now.key != claim.own) {
     RETURN_IF_ERROR(preempt(lun, claim.own, now.key, can.may_abort(), limit, &reset));
@@ -236,7 +275,7 @@ Status acquire(Luns& luns, const Claim& claim, Taken* paths) {
                             scsi::to_string(can.data_disk_type())),
                 0, "Use storage that supports SCSI-3 or NVMe reservations");
   RETURN_IF_ERROR(confirm_identity(can, claim.identity));
-  if (Status taken = take(luns, *first, claim, can); !taken) {
+  if (Status taken = take(luns, *first, claim, can, &paths->warning); !taken) {
     if (!can.is_nvme()) withdraw(*first, claim.own, claim.command_limit);
     return taken;
   }

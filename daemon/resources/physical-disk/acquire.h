@@ -10,12 +10,13 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "base/ids.h"
-#include "host_fence.h"
+#include "iscsi/nvme/host_fence.h"
 #include "iscsi/scsi/reset.h"
 #include "lun_worker.h"
 
@@ -30,7 +31,9 @@ struct Claim {
   std::shared_ptr<std::atomic<bool>> answered;  // set when the disk has told who holds it; may be null
   bool is_registered = false;  // with `own`, by every path: another key of this node's must not be replaced
   bool is_first_use = false;   // no node has had the disk online, so no earlier owner has writes in flight
-  std::shared_ptr<HostFence> nvme_fence = std::make_shared<HostFence>();
+  std::shared_ptr<nvme::HostFence> nvme_fence = std::make_shared<nvme::HostFence>();
+  // Returns a closed connection for each portal that NVMe's native multipath hides. May be empty.
+  std::function<Luns()> nvme_portals;
   scsi::KeepWaitingForReset keep_waiting_for_reset;  // may be empty
 };
 
@@ -39,6 +42,7 @@ struct Taken {
   std::vector<bool> registered;  // by which paths this node may write; one that does not answer is left out
   std::vector<size_t> unshared;  // paths that do not show the reservation, and are therefore left out
   scsi::ReservationType type{};  // for verify()
+  std::string warning;           // about an NVMe target that may be unable to fence; may be empty
 };
 
 // After ok the reservation was read back as ours, on a LUN that no older command can change any more.

@@ -1,6 +1,7 @@
 #include "exercise.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/time/clock.h"
 #include "build_config.h"
@@ -121,7 +122,7 @@ class Exercise {
       RETURN_IF_ERROR(learn_type(lun));
       Status joined = lun.register_key({}, own_, order_.command_limit);
       // An earlier test may have left a key.
-      for (const auto left : {own_, nvme::with_writes(own_, nvme::Writes::unknown)})
+      for (const auto left : own_keys())
         if (!joined) joined = lun.register_key(left, own_, order_.command_limit);
       if (!joined) return joined;
       if (!result && !lun.stands_by()) {
@@ -209,8 +210,27 @@ class Exercise {
     return std::ranges::count(registered.keys, key, nvme::owner_key) > 0;
   }
 
+  // Raises the generation. Some targets count only a real change, so the key then changes and changes back.
+  Status try_sign(scsi::Lun& lun) const {
+    const Duration limit = order_.command_limit;
+    const ReservationKey changed = nvme::with_writes(own_, nvme::Writes::none);
+    HOLDFAST_TRY(const auto before, lun.read_reservation(limit));
+    if (before.key == changed) return lun.register_key(changed, own_, limit);  // An earlier sign broke off.
+    RETURN_IF_ERROR(lun.register_key(own_, own_, limit));
+    HOLDFAST_TRY(const auto after, lun.read_reservation(limit));
+    if (after.generation != before.generation) return {};
+    RETURN_IF_ERROR(lun.register_key(own_, changed, limit));
+    return lun.register_key(changed, own_, limit);
+  }
+
   // An error is ignored, because the next command also detects the takeover.
-  void give_sign(scsi::Lun& lun) const { (void)lun.register_key(own_, own_, order_.command_limit); }
+  void give_sign(scsi::Lun& lun) const { (void)try_sign(lun); }
+
+  // The keys that this node can have during the test.
+  std::array<ReservationKey, 3> own_keys() const {
+    return {own_, nvme::with_writes(own_, nvme::Writes::none),
+            nvme::with_writes(own_, nvme::Writes::unknown)};
+  }
 
   // Returns true if the other node holds the disk and has signalled since `first`. A `first` of 0 means not
   // seen yet.
@@ -279,7 +299,7 @@ class Exercise {
   // Unregistering also releases the reservation. Other keys stay.
   Status leave() {
     for (auto& lun : luns_)
-      for (const auto key : {own_, nvme::with_writes(own_, nvme::Writes::unknown)})
+      for (const auto key : own_keys())
         if (!opened(*lun) || lun->register_key(key, {}, order_.command_limit)) break;
     return wait_until(
         [&](scsi::Lun& lun) -> Result<bool> {

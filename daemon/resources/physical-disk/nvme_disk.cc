@@ -23,13 +23,16 @@ Status on_any_path(LunWorker& worker, Duration limit, std::function<Status(scsi:
 
 }  // namespace
 
-Result<std::unique_ptr<NvmeDisk>> NvmeDisk::prepare(const Device& device, Claim* claim,
+Result<std::unique_ptr<NvmeDisk>> NvmeDisk::prepare(const Device& device, nvme::Records records, Claim* claim,
                                                     std::function<void()> on_event) {
   if (!device.kernel() || !is_nvme(device.paths.front())) return nullptr;
-  claim->nvme_fence = std::make_shared<HostFence>(
-      [devices = device.paths, limit = claim->command_limit](const std::string& host_id) {
-        return nvme::connect_as(nvme::tcp_paths(devices), host_id, limit);
-      });
+  claim->nvme_fence = std::make_shared<nvme::HostFence>(
+      device.identity, nvme::connector(device.identity, claim->command_limit), std::move(records));
+  claim->nvme_portals = [path = device.paths.front()] {
+    Luns out;
+    for (const auto& portal : nvme::portals_of(path)) out.push_back(scsi::make_lun(portal));
+    return out;
+  };
   HOLDFAST_TRY(auto events, nvme::EventWatch::start(device.paths, std::move(on_event)));
   return std::unique_ptr<NvmeDisk>(new NvmeDisk(*claim, std::move(events)));
 }
@@ -46,8 +49,9 @@ Status NvmeDisk::check_not_a_quorum(LunWorker& worker) const {
 
 Status NvmeDisk::record_stop(LunWorker& worker, const Device& device) const {
   if (!drain_writes(device, limit_) || !events_->stayed_connected()) return {};
-  return on_any_path(worker, limit_,
-                     [own = own_, limit = limit_](scsi::Lun& lun) { return mark_drained(lun, own, limit); });
+  return on_any_path(worker, limit_, [own = own_, limit = limit_](scsi::Lun& lun) {
+    return nvme::mark_drained(lun, own, limit);
+  });
 }
 
 }  // namespace holdfast::disk

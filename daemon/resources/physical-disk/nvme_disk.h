@@ -14,7 +14,7 @@ class NvmeDisk {
  public:
   // Call this before acquire(). It prepares `claim`, and starts to call `on_event` from another thread when
   // the reservation may have changed. Returns null for a SCSI disk.
-  static Result<std::unique_ptr<NvmeDisk>> prepare(const Device& device, Claim* claim,
+  static Result<std::unique_ptr<NvmeDisk>> prepare(const Device& device, nvme::Records records, Claim* claim,
                                                    std::function<void()> on_event);
 
   // A quorum has the same type of reservation as a data disk, so only its content identifies it.

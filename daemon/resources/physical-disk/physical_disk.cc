@@ -2,6 +2,7 @@
 // from here: reserving again is an order of the core, after it has proven the quorum anew. Nor is a
 // reservation ever given back from here: see acquire.h.
 #include <algorithm>
+#include <cstdio>
 #include <mutex>
 #include <set>
 
@@ -42,6 +43,15 @@ bool is_mirror_half(const sdk::Context& context) {
 }
 bool is_served_whole(const sdk::Context& context) {
   return context.text("ServedWhole") == "1";
+}
+
+// holdfastd of an earlier release names no directory. An attempt can outlive the resource, so it logs without
+// the host.
+nvme::Records nvme_records(const sdk::Context& context) {
+  const std::string directory = context.text("StateDirectory");
+  if (directory.empty()) return {};
+  return nvme::records_in(
+      directory, [](const std::string& text) { fprintf(stderr, "holdfast-monitor: %s\n", text.c_str()); });
 }
 
 std::string initiator_of(const sdk::Context& context) {
@@ -132,8 +142,9 @@ class PhysicalDisk : public sdk::Instance {
     RETURN_IF_ERROR(host_.record("device", device.identity));
     Claim claim{own, victim, device.identity, command_limit_, std::make_shared<std::atomic<bool>>(false)};
     claim.is_first_use = context.text("FirstStart") == "1";  // holdfastd adds this parameter
-    HOLDFAST_TRY(const std::shared_ptr<NvmeDisk> nvme,
-                 NvmeDisk::prepare(device, &claim, [host = host_] { host.request_check(); }));
+    HOLDFAST_TRY(
+        const std::shared_ptr<NvmeDisk> nvme,
+        NvmeDisk::prepare(device, nvme_records(context), &claim, [host = host_] { host.request_check(); }));
     HOLDFAST_TRY(const Taken taken, take(*worker, claim, nvme.get()));
     note_unshared_paths(taken, working);
     type_ = taken.type;
@@ -328,7 +339,7 @@ class PhysicalDisk : public sdk::Instance {
     }
     host_.publish_if_set("Warning",
                          names.empty()
-                             ? ""
+                             ? taken.warning
                              : fmt::format("The disk cannot be fenced, because these paths do not share "
                                            "its reservation: {}. Use the same single gateway on all nodes",
                                            names));

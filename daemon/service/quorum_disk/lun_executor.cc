@@ -32,7 +32,7 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
   auto read_reservation = [&] {
     auto held = lun.read_reservation(op.deadline);
     if (!held) return take(fail(held.error()));
-    r.holder = held->held() ? held->key : ReservationKey{};
+    r.holder = held->held() ? fence_.without_mark(held->key) : ReservationKey{};
     r.write_exclusive = held->type == ReservationType::write_exclusive;
     r.holder_known = true;
   };
@@ -49,7 +49,8 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
         is_linux_target_ = capabilities->is_linux_target();
         r.write_protected = capabilities->write_protected;
         r.identities = capabilities->identities;
-        take(guard_.admit(lun, *capabilities, op.deadline));
+        take(fence_.admit(lun, *capabilities, op.deadline));
+        if (r.ok()) take(guard_.admit(lun, *capabilities, op.deadline));
         if (!r.ok()) lun.close();
       } else {
         take(fail(capabilities.error()));
@@ -61,16 +62,16 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
       lun.close();
       break;
     case LunOp::Kind::register_key:
-      take(lun.register_key(op.own, op.other, op.deadline));
+      take(fence_.register_key(lun, op));
       break;
     case LunOp::Kind::register_ignore:
-      take(lun.register_ignore(op.own, op.deadline));
+      take(fence_.register_ignore(lun, op));
       break;
     case LunOp::Kind::reserve:
       take(lun.reserve(op.own, ReservationType::write_exclusive, op.deadline));
       break;
     case LunOp::Kind::preempt:
-      take(lun.preempt(op.own, op.other, ReservationType::write_exclusive, op.abort, op.deadline));
+      take(fence_.preempt(lun, op));
       break;
     case LunOp::Kind::read_keys: {
       auto keys = lun.read_keys(op.deadline);
@@ -117,6 +118,7 @@ LunResult LunExecutor::run(const LunOp& op, const scsi::KeepWaitingForReset& kee
       if (lun_) lun_->close();
       lun_ = std::move(*other);
       device_ = op.device;
+      fence_ = new_fence();
       guard_ = {};
       read_only_until_ = {};
     } else {

@@ -8,6 +8,7 @@
 
 #include "core/quorum/lun_op.h"
 #include "iscsi/scsi/reset.h"
+#include "service/quorum_disk/quorum_fence.h"
 #include "service/quorum_disk/shared_host_guard.h"
 
 namespace holdfast {
@@ -16,8 +17,14 @@ class LunExecutor {
  public:
   // Asked when a session to another device is ordered.
   using Find = std::function<Result<std::unique_ptr<scsi::Lun>>(const std::string& device)>;
-  // `lun` may be null until then.
-  LunExecutor(std::unique_ptr<scsi::Lun> lun, Find find) : lun_(std::move(lun)), find_(std::move(find)) {}
+  // Returns the fence for a device. An empty device is the one of the first `lun`.
+  using MakeFence = std::function<nvme::HostFence(const std::string& device)>;
+  // `lun` may be null until then. Without `make_fence`, an NVMe quorum has no second host id and no records.
+  LunExecutor(std::unique_ptr<scsi::Lun> lun, Find find, MakeFence make_fence = {})
+      : lun_(std::move(lun)),
+        find_(std::move(find)),
+        make_fence_(std::move(make_fence)),
+        fence_(new_fence()) {}
 
   core::LunResult run(const core::LunOp& op, const scsi::KeepWaitingForReset& keep_waiting = {});
   void close() {
@@ -25,11 +32,16 @@ class LunExecutor {
   }
 
  private:
+  QuorumFence new_fence() const {
+    return QuorumFence(make_fence_ ? make_fence_(device_) : nvme::HostFence());
+  }
   core::LunResult execute(const core::LunOp& op, const scsi::KeepWaitingForReset& keep_waiting);
 
   std::unique_ptr<scsi::Lun> lun_;  // of `device_`; empty: the one that it was made with
   std::string device_;
   const Find find_;
+  const MakeFence make_fence_;
+  QuorumFence fence_;      // of `lun_`
   SharedHostGuard guard_;  // of `lun_`
   bool is_linux_target_ = false;
   Instant read_only_until_;

@@ -13,8 +13,8 @@ struct QuorumDisk::State {
 };
 
 QuorumDisk::QuorumDisk(std::unique_ptr<scsi::Lun> lun, std::function<void(core::LunResult)> completed,
-                       LunExecutor::Find find)
-    : state_(new State{{std::move(lun), std::move(find)}, std::move(completed)}) {
+                       LunExecutor::Find find, LunExecutor::MakeFence make_fence)
+    : state_(new State{{std::move(lun), std::move(find), std::move(make_fence)}, std::move(completed)}) {
   inherit_priority(state_->mutex);
 }
 

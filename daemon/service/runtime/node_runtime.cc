@@ -2,10 +2,23 @@
 #include "base/disk_identity.h"
 #include "base/time/clock.h"
 #include "base/version.h"
+#include "iscsi/nvme/keys.h"
 #include "model/properties/fields.h"
 #include "model/properties/timing.h"
 
 namespace holdfast {
+namespace {
+
+// A disk keeps the record of an unfinished takeover there.
+void add_state_directory(const std::string& directory, monitor::ToMonitor* message) {
+  const monitor::Order& order = message->order();
+  if (order.action() != monitor::Order::ONLINE || order.type() != core::physical_disk::type_name) return;
+  auto* parameter = message->mutable_order()->add_parameters();
+  parameter->set_name("StateDirectory");
+  parameter->set_value(directory);
+}
+
+}  // namespace
 
 NodeRuntime::NodeRuntime(Supervisor& supervisor, Options options)
     : supervisor_(supervisor), config_(supervisor.config()), options_(std::move(options)) {
@@ -121,7 +134,12 @@ void NodeRuntime::execute(core::Output& o) {
       if (alive()) action(item);
   };
   if (o.gates) machine.set_gates(*o.gates);
-  each(o.lun, [&](auto& op) { machine.execute(op); });
+  each(o.lun, [&](auto& op) {
+    op.may_mark =
+        op.kind == core::LunOp::Kind::preempt &&
+        peers_->best_tree().get("cluster", core::cluster::FunctionalLevel) >= nvme::level_of_marked_quorum;
+    machine.execute(op);
+  });
   if (o.quorum_device && alive()) supervisor_.on_quorum_replaced(*o.quorum_device);
   if (o.roster && alive())
     if (const Status loaded = peers_->learn_roster(*o.roster); !loaded)
@@ -132,7 +150,10 @@ void NodeRuntime::execute(core::Output& o) {
   each(o.datagrams, [&](auto& datagram) { network.send_datagram(datagram.to, datagram.payload); });
   each(o.messages, [&](auto& message) { network.send_message(message.to, message.epoch, message.payload); });
   if (o.monitors && alive()) monitors_->run(*o.monitors);
-  each(o.monitor, [&](auto& message) { monitors_->send(message); });
+  each(o.monitor, [&](auto& message) {
+    add_state_directory(config_.state_dir, &message);
+    monitors_->send(message);
+  });
   each(o.files, [&](auto& order) { machine.keep_files(order); });
   if (o.fence && alive()) machine.fence(*o.fence);
   each(o.answers, [&](auto& answer) { clients.answer(answer.client, std::move(answer.response)); });

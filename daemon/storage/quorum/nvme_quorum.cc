@@ -3,12 +3,14 @@
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_name.h"
 #include "iscsi/block/nvme_controllers.h"
+#include "iscsi/nvme/host_fence.h"
 #include "iscsi/nvme/keys.h"
 #include "iscsi/nvme/takeover_check.h"
 #include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/clear_all.h"
 #include "iscsi/scsi/reset.h"
+#include "model/properties/bounds.h"
 #include "storage/quorum/open_lun.h"
 
 namespace holdfast {
@@ -46,19 +48,53 @@ Status check_nvme_quorum(const std::string& device, uint16_t tag) {
   const auto disks = nvme_disks_of(device);
   if (disks.empty()) return {};
   const auto paths = nvme::tcp_paths(disks);
-  return paths.empty() ? check_commands(device, tag) : nvme::check_takeover(paths, tag, nvme_check_limit);
+  HOLDFAST_TRY(const bool admitted, nvme::admits_new_hosts(paths, nvme_check_limit));
+  if (!admitted) return check_commands(device, tag);
+  // The quorum relies only on rules of NVMe, so a target also passes if the test could not observe its wait.
+  return nvme::check_takeover(paths, tag, nvme_check_limit).map([](bool) {});
+}
+
+Status check_nvme_open_time(scsi::Lun& lun, const std::string& device) {
+  if (nvme_disks_of(device).empty()) return {};
+  Status opened;
+  for (int attempt = 0; attempt < 3; ++attempt)
+    if ((opened = lun.open(core::lun_open_max))) return {};
+  return fail("the NVMe controller is too slow for holdfastd", std::move(opened.error()));
+}
+
+Status end_nvme_writes(scsi::Lun& lun, const std::string& device, ReservationKey idle_key, uint64_t level) {
+  if (nvme_disks_of(device).empty()) return {};
+  HOLDFAST_TRY(const auto can, lun.capabilities(nvme_check_limit));
+  HOLDFAST_TRY(const auto hosts, lun.read_full_status(nvme_check_limit));
+  const auto holder = std::ranges::find(hosts, true, &scsi::FullStatusEntry::holder);
+  nvme::HostFence fence(device);
+  // With a fixed host id, this node cannot wait for its own writes.
+  if (holder == hosts.end() ||
+      (holder->transport_id == can.nvme.host_id && !fence.is_unfinished(holder->key)))
+    return {};
+  return fence.take(lun, {.host_id = can.nvme.host_id,
+                          .holder = holder->key,
+                          .own = idle_key,
+                          .command_limit = nvme_check_limit,
+                          .may_mark = level >= nvme::level_of_marked_quorum});
 }
 
 Status check_new_nvme_quorum(const std::string& device, uint16_t tag) {
   if (nvme_disks_of(device).empty()) return {};
   HOLDFAST_TRY(const auto all, open_all_paths(device, "", 0, nvme_check_limit));
-  const scsi::ProbeReport seen = scsi::probe(*all.paths.front().lun);
+  const scsi::ProbeReport seen = scsi::probe(all.paths, {});
   if (seen.error) return fail(*seen.error);
   // The key of a data disk has a record of its writes, or a generation.
   const auto is_idle = [&](ReservationKey key) {
     return key.tag() == tag && key.counter() == 0 && key == nvme::owner_key(key);
   };
   if (!seen.contents.empty() || !std::ranges::all_of(seen.registered.keys, is_idle)) return {};
+  // The quorum owner accepts only a reserved namespace, so the paths have a key to compare.
+  if (!seen.unshared_paths.empty())
+    return fail(ErrorCode::unsupported,
+                fmt::format("path {} has reservations of its own, so the storage cannot fence a node",
+                            seen.unshared_paths.front()),
+                0, "Use a single gateway, or storage whose gateways share their reservations");
   return check_nvme_quorum(device, tag);
 }
 

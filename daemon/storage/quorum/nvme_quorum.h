@@ -3,13 +3,21 @@
 
 #include <string>
 
-#include "base/error.h"
+#include "iscsi/scsi/lun.h"
 
 namespace holdfast {
 
 // Does nothing for other devices. The caller must have verified that no host uses the device. Its content
 // does not change. A reserved device may be left reserved by an idle key with `tag`.
 Status check_nvme_quorum(const std::string& device, uint16_t tag);
+
+// Opens `lun` again with the timeout of holdfastd. Does nothing for other devices.
+Status check_nvme_open_time(scsi::Lun& lun, const std::string& device);
+
+// Takes the reservation of `lun` with `idle_key`, and waits for the writes of its holder. Does nothing for
+// other devices. Errors: unsupported after an interrupted takeover, also by an earlier call. `level` is the
+// functional level of the cluster.
+Status end_nvme_writes(scsi::Lun& lun, const std::string& device, ReservationKey idle_key, uint64_t level);
 
 // For `quorum replace`: runs check_nvme_quorum() on a blank device that is unreserved or has an idle key.
 // The quorum owner decides about any other device.

@@ -6,6 +6,7 @@
 #include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/transports/helper_process.h"
 #include "storage/quorum/local_lun.h"
+#include "storage/quorum/nvme_paths.h"
 
 namespace holdfast {
 namespace {
@@ -37,20 +38,19 @@ std::unique_ptr<scsi::Lun> make_path_lun(const scsi::Attachment& path) {
 // Finds the paths of a device again for each session.
 class PathFinder {
  public:
-  PathFinder(std::string device, std::string initiator_name, uint32_t session, bool is_quorum)
+  PathFinder(std::string device, std::string initiator_name, uint32_t session, bool is_quorum,
+             nvme::Records records = {})
       : device_(std::move(device)),
         initiator_name_(std::move(initiator_name)),
         session_(session),
-        is_quorum_(is_quorum) {}
+        is_quorum_(is_quorum),
+        nvme_paths_(std::move(records)) {}
 
   Result<std::vector<scsi::Attachment>> operator()() {
     HOLDFAST_TRY(auto paths, find_paths(device_, &identity_));
     if (is_quorum_ && !is_lun_url(device_)) {
-      // The kernel removes a namespace after a long outage. Its addresses then stay in use.
-      if (const auto found = disk::find_paths(identity_);
-          found && (found->working > 0 || nvme_paths_.empty()))
-        nvme_paths_ = nvme::tcp_paths(found->paths);
-      if (!nvme_paths_.empty()) return nvme_paths_;
+      HOLDFAST_TRY(auto own, nvme_paths_.find(identity_));
+      if (!own.empty()) return own;
     }
     for (auto& path : paths) {
       path.initiator_name = initiator_name_;
@@ -64,17 +64,19 @@ class PathFinder {
   std::string device_, initiator_name_, identity_;
   uint32_t session_;
   bool is_quorum_;
-  std::vector<scsi::Attachment> nvme_paths_;
+  NvmePaths nvme_paths_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(const NodeConfig::Quorum& quorum, uint32_t session,
-                                                   std::shared_ptr<scsi::PathBoard> board) {
+                                                   std::shared_ptr<scsi::PathBoard> board,
+                                                   nvme::Records records) {
   if (quorum.kind == "local") return make_local_lun(quorum.device);
   RETURN_IF_ERROR(scsi::Attachment::parse_all(quorum.device).map([](auto&&) {}));
-  return std::make_unique<scsi::PathsLun>(PathFinder(quorum.device, quorum.initiator_name, session, true),
-                                          make_path_lun, std::move(board));
+  return std::make_unique<scsi::PathsLun>(
+      PathFinder(quorum.device, quorum.initiator_name, session, true, std::move(records)), make_path_lun,
+      std::move(board));
 }
 
 Result<std::unique_ptr<scsi::Lun>> make_unit_lun(const std::string& device, const std::string& initiator_name,
@@ -103,6 +105,10 @@ Result<AllPaths> open_all_paths(const std::string& device, const std::string& in
                     "Make the path active on the array, or use another path");
     if (opened) {
       std::swap(out.paths.front(), path);
+      for (const auto& portal : nvme::portals_of(out.paths.front().name)) {
+        out.luns.push_back(scsi::make_lun(portal));
+        out.paths.push_back({portal.text(), out.luns.back().get()});
+      }
       return out;
     }
     if (&path == &out.paths.front())

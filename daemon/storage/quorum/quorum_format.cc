@@ -89,8 +89,10 @@ Status prepare_reservation(scsi::Lun& lun, const NodeConfig& config, const scsi:
   HOLDFAST_TRY(const auto held, lun.read_reservation(deadline));
   if (reset.value_or(true)) return held.held() ? scsi::clear_all(lun, deadline) : Status{};
   const ReservationKey key = idle_key(config);
-  if (!held.held()) return scsi::reserve_idle(lun, key, type, deadline);
-  RETURN_IF_ERROR(lun.register_ignore(key, deadline));
+  if (!held.held() && !can.is_nvme()) return scsi::reserve_idle(lun, key, type, deadline);
+  // An NVMe target reveals only through the preempt whether it has the command.
+  RETURN_IF_ERROR(held.held() ? lun.register_ignore(key, deadline)
+                              : scsi::reserve_idle(lun, key, type, deadline));
   // A kernel disk may have held the reservation through this same nexus, which now has the new key.
   HOLDFAST_TRY(const auto now, lun.read_reservation(deadline));
   return lun.preempt(key, now.key, type, true, deadline);
@@ -246,6 +248,7 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
                                options.fingerprint, options.time_zone};
   RETURN_IF_ERROR(core::check_initial_cluster(initial));
   const auto ours = [&](scsi::Lun& lun) -> Status {
+    RETURN_IF_ERROR(as_format_error(config, check_nvme_open_time(lun, config.quorum.device)));
     HOLDFAST_TRY(auto head, read_head(lun));
     if (!options.force) RETURN_IF_ERROR(refuse_foreign(lun, config, head));
     // take_device() refuses a LUN that is reserved without --force, or that has no reservations.
@@ -294,7 +297,13 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
                   0, "Choose an unused LUN, or overwrite this LUN with --force");
     return refuse_foreign(lun, config, head);
   };
-  HOLDFAST_TRY(auto lun, take_device(config, ours, true));
+  const auto ours_and_idle = [&](scsi::Lun& lun) -> Status {
+    RETURN_IF_ERROR(ours(lun));
+    if (force) return {};
+    const uint64_t level = tree.get("cluster", core::cluster::FunctionalLevel);
+    return as_format_error(config, end_nvme_writes(lun, config.quorum.device, idle_key(config), level));
+  };
+  HOLDFAST_TRY(auto lun, take_device(config, ours_and_idle, true));
   state.set_last_epoch(++epoch);
   disk::Superblock superblock = new_superblock(*lun);
   superblock.set_rebuilt(true);

@@ -88,13 +88,25 @@ TEST_F(NvmeSys, ADiskOnPcieIsNotShared) {
 }
 
 TEST_F(NvmeSys, OwnConnectionsFollowTheControllersOnPlainTcp) {
-  put("class/nvme/nvme12/state", "connecting");
+  put("block/nvme1c12n2/ana_state", "inaccessible");
   const auto paths = nvme::tcp_paths({"/dev/nvme1n2"}, sys_);
   ASSERT_EQ(paths.size(), 2u);
   EXPECT_EQ(paths[0].text(), "nvme-tcp://192.0.2.3:4421/nqn.2026-12.example:s/7");
   EXPECT_EQ(paths[0].nvme.interface, "san");
   put("class/nvme/nvme3/dhchap_secret", "DHHC-1:00:x:");
   EXPECT_TRUE(nvme::tcp_paths({"/dev/nvme1n2"}, sys_).empty());
+}
+
+TEST_F(NvmeSys, AControllerThatReconnectsMayUseTls) {
+  EXPECT_EQ(nvme::portals_of("/dev/nvme1n2", sys_).size(), 2u);
+  put("class/nvme/nvme3/tls_key", "1f2e3d4c");
+  EXPECT_TRUE(nvme::needs_kernel({"/dev/nvme1n2"}, sys_));
+  EXPECT_TRUE(nvme::portals_of("/dev/nvme1n2", sys_).empty());
+  put("class/nvme/nvme3/tls_key", "");
+  put("class/nvme/nvme3/state", "connecting");
+  const auto paths = nvme::tcp_paths({"/dev/nvme1n2"}, sys_);
+  ASSERT_EQ(paths.size(), 1u);
+  EXPECT_EQ(paths[0].host, "192.0.2.12");
 }
 
 }  // namespace

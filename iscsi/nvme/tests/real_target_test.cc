@@ -42,8 +42,9 @@ TEST_F(NvmeTarget, PassesTheCommandTestAndTheTakeoverCheck) {
   const auto lun = connect();
   const auto steps = scsi::test_commands({{"", lun.get()}}, lun->capabilities(limit).value(), 0, limit).steps;
   EXPECT_TRUE(steps.back().passed) << steps.back().name << ": " << steps.back().detail;
-  const Status checked = check_takeover({path_}, 0, limit);
-  EXPECT_TRUE(checked) << checked.error().text();
+  const auto tested = check_takeover({path_}, 0, limit);
+  ASSERT_TRUE(tested) << tested.error().text();
+  EXPECT_TRUE(*tested) << "the target refused the write instead of waiting for it";
   EXPECT_TRUE(lun->read_keys(limit)->keys.empty());
 }
 

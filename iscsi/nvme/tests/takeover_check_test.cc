@@ -17,7 +17,7 @@
 namespace holdfast::nvme {
 namespace {
 
-enum class Flaw { none, abort_does_not_wait, next_preempt_overtakes, any_host_writes };
+enum class Flaw { none, abort_does_not_wait, checks_late, any_host_writes };
 
 class FakeTarget {
  public:
@@ -103,8 +103,7 @@ class FakeTarget {
       const std::string victim = std::exchange(holder_, peer.host);
       if (action != 0) keys_.erase(victim);
       write_ended_.wait(lock, [&] {
-        return writer_.empty() || flaw_ == Flaw::abort_does_not_wait ||
-               (flaw_ == Flaw::next_preempt_overtakes && writer_ != victim);
+        return writer_.empty() || flaw_ == Flaw::abort_does_not_wait || flaw_ == Flaw::checks_late;
       });
     }
     if (code != opcode::write) return 0;
@@ -116,7 +115,7 @@ class FakeTarget {
     lock.lock();
     writer_.clear();
     write_ended_.notify_all();
-    return 0;
+    return flaw_ == Flaw::checks_late && peer.host != holder_ ? status_conflict : 0;
   }
 
   std::string report() const {
@@ -143,8 +142,8 @@ class FakeTarget {
 
 std::string result_with(Flaw flaw) {
   const FakeTarget target(flaw);
-  const Status checked = check_takeover({target.path}, 0, Duration::seconds(30));
-  return checked ? "passed" : checked.error().message;
+  const auto tested = check_takeover({target.path}, 0, Duration::seconds(30));
+  return !tested ? tested.error().message : *tested ? "passed" : "not tested";
 }
 
 TEST(NvmeTakeoverCheck, PassesATargetThatWaitsForWrites) {
@@ -153,7 +152,7 @@ TEST(NvmeTakeoverCheck, PassesATargetThatWaitsForWrites) {
 
 TEST(NvmeTakeoverCheck, NamesEachFlaw) {
   for (const auto& [flaw, text] : {std::pair(Flaw::abort_does_not_wait, "completes after the takeover"),
-                                   std::pair(Flaw::next_preempt_overtakes, "completes after the takeover"),
+                                   std::pair(Flaw::checks_late, "not tested"),
                                    std::pair(Flaw::any_host_writes, "a host without the reservation")}) {
     const std::string result = result_with(flaw);
     EXPECT_NE(result.find(text), std::string::npos) << result;

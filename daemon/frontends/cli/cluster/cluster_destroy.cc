@@ -11,6 +11,7 @@
 #include "base/process/unkillable.h"
 #include "frontends/cli/cluster/new_node.h"
 #include "frontends/cli/common/actions.h"
+#include "iscsi/nvme/records.h"
 #include "model/codes/released_text.h"
 #include "model/properties/fields.h"
 #include "netaddr/names/hosts.h"
@@ -100,6 +101,7 @@ void remove_state(const NodeConfig& c, std::vector<std::string>* removed, std::v
     remove(c.state_dir + "/" + name, remove_file);
   remove(names::hosts_list_path(c.state_dir), remove_file);
   remove(file_records_dir(c.state_dir), remove_tree);
+  remove(nvme::records_dir(c.state_dir), remove_tree);
   if (c.quorum.kind == "local" && c.quorum.device.starts_with(c.state_dir + "/"))
     remove(c.quorum.device, remove_file);
   // Release 0.1.0 kept the records of its monitors here.
