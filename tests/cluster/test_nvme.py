@@ -1,0 +1,188 @@
+"""NVMe targets that make other choices than Linux, and targets that cannot fence."""
+import json
+import subprocess
+import threading
+
+import pytest
+from hfcluster import wait_for
+from nvme_nodes import DATA, QUORUM, TWO_PORTALS, NvmeCluster, host_id
+
+LOG_AT = (64 << 10) + (20 << 20)
+CANNOT_FENCE = {"no abort": ({"has_abort": False}, "has no Preempt and Abort"),
+                "separate portals": ({"portals": TWO_PORTALS, "separate_portals": True}, "not share reservations")}
+
+
+def fail_during_a_data_write(c):
+    old = c.nodes[0]
+    assert c.start_disk().returncode == 0
+    c.nvme.stall_next_write(2)
+    threading.Thread(target=old.write, args=(b"old",)).start()
+    wait_for("the write is in flight", lambda: c.nvme.stalled)
+    old.power_loss()
+
+
+def fail_during_a_log_write(c):
+    old = c.nodes[0]
+    c.nvme.stall_next_write(1, LOG_AT)
+    with subprocess.Popen([*old.inside, old.build / "bin/holdfast", "--socket", old.socket, "db", "set", "apps/lost", "Value=1"]):
+        wait_for("the write is in flight", lambda: c.nvme.stalled)
+        old.power_loss()
+
+
+def wait_for_more_preempts(c, count=2):
+    wanted = c.nvme.waiting_preempts + count
+    wait_for("further preempts wait for the write", lambda: c.nvme.waiting_preempts >= wanted, 60)
+
+
+def superblock(c):
+    return bytes(c.nvme.media[1][:4096])
+
+
+def test_the_probe_reports_only_what_it_has_tried():
+    with NvmeCluster(1, quorum="", portals=TWO_PORTALS) as c:
+        node = c.nodes[0]
+        assert node.probe()["preempt_and_abort"] is None
+        assert "preempt and abort: not tested" in node.holdfast("disk", "probe", DATA).stdout
+        report = node.probe("--exercise")
+        assert report["preempt_and_abort"] and report["data_disk"]["suitable"] and len(report["paths"]) == 3
+        assert any("writes in flight" in text for text in report["not_tested"])
+        assert not any("writes in flight" in step["name"] for step in report["exercise"])
+
+
+@pytest.mark.parametrize("flaw", CANNOT_FENCE)
+def test_a_target_that_cannot_fence_is_refused(flaw):
+    choices, cause = CANNOT_FENCE[flaw]
+    with NvmeCluster(1, quorum="", **choices) as c:
+        node = c.nodes[0]
+        assert cause in " ".join(node.probe("--exercise")["data_disk"]["reasons"])
+        assert cause in node.create().stderr
+    with NvmeCluster(1, quorum="iscsi", **choices) as c:
+        assert c.start_disk().returncode != 0
+        assert cause in c.nodes[0].status()["resources"][0]["message"]
+
+
+def test_a_data_disk_waits_for_the_write_after_an_interrupted_preempt():
+    with NvmeCluster(2, quorum="iscsi", abort_limit_s=0.2) as c:
+        new = c.nodes[1]
+        fail_during_a_data_write(c)
+        wait_for_more_preempts(c, 3)
+        assert not c.group_online("db", new)
+        c.nvme.finish_write()
+        wait_for("the disk starts", lambda: c.group_online("db", new) == "n2", 30)
+        assert new.write(b"new") and not c.nodes[0].write(b"old")
+
+
+def test_the_quorum_waits_for_the_write_after_an_interrupted_preempt():
+    with NvmeCluster(2, abort_limit_s=0.2) as c:
+        before = superblock(c)
+        fail_during_a_log_write(c)
+        wait_for_more_preempts(c, 3)
+        assert superblock(c) == before
+        c.nvme.finish_write()
+        c.wait_members(c.nodes[1:], 40)
+        assert [path.suffix for path in (c.nodes[1].folder / "state/nvme").iterdir()] == [".host-id"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("flaw", CANNOT_FENCE)
+def test_a_disk_in_use_gets_a_warning(flaw):
+    choices, cause = CANNOT_FENCE[flaw]
+    with NvmeCluster(1, quorum="iscsi", portals=TWO_PORTALS) as c:
+        node = c.nodes[0]
+        assert c.start_disk().returncode == 0
+        node.cli("group", "offline", "db")
+        vars(c.choices).update(choices)
+        node.cli("group", "online", "db")
+        wait_for("the status warns", lambda: any(cause in text for text in node.status()["warnings"]))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("disk", ["data", "quorum"])
+def test_a_takeover_continues_after_a_restart(disk):
+    with NvmeCluster(2, quorum="iscsi" if disk == "data" else "nvme", abort_limit_s=0.5) as c:
+        new = c.nodes[1]
+        (fail_during_a_data_write if disk == "data" else fail_during_a_log_write)(c)
+        wait_for_more_preempts(c)
+        new.power_loss()
+        new.power_on()
+        wait_for_more_preempts(c)
+        c.nvme.finish_write()
+        c.wait_members([new], 60)
+        if disk == "data":
+            wait_for("the disk starts", lambda: c.group_online("db", new) == "n2", 30)
+
+
+@pytest.mark.long
+def test_the_quorum_needs_confirmation_if_the_sender_of_the_preempt_is_gone():
+    with NvmeCluster(2, abort_limit_s=0.5) as c:
+        old, new = c.nodes
+        before = superblock(c)
+        fail_during_a_log_write(c)
+        wait_for_more_preempts(c)
+        new.power_loss()
+        old.power_on()
+        wait_for("the remedy is named", lambda: "holdfast disk reserve" in old.cli("cluster", "status", check=False).stdout, 90)
+        assert superblock(c) == before
+        c.nvme.finish_write()
+        old.cli("--config", str(old.config), "disk", "reserve", "--yes", QUORUM)
+        c.wait_members([old], 60)
+
+
+@pytest.mark.long
+def test_an_array_that_maps_by_host_id():
+    with NvmeCluster(2, known_hosts=(host_id(1), host_id(2)), abort_limit_s=5) as c:
+        new = c.nodes[1]
+        assert new.probe("--exercise")["data_disk"]["suitable"]
+        c.choices.known_hosts = None
+        new.stop()
+        new.start()
+        c.wait_members(c.nodes)
+        fail_during_a_log_write(c)
+        wait_for("n2 preempts", lambda: c.nvme.waiting_preempts)
+        assert c.nvme.reservations[1, 0].holder == new.host, "the node must keep its first choice"
+        c.nvme.finish_write()
+        c.wait_members([new], 40)
+
+
+@pytest.mark.long
+def test_a_fixed_host_id_needs_confirmation_after_an_interrupted_preempt():
+    with NvmeCluster(2, known_hosts=(host_id(1), host_id(2)), abort_limit_s=0.5) as c:
+        new = c.nodes[1]
+        before = superblock(c)
+        fail_during_a_log_write(c)
+        wait_for("the remedy is named", lambda: "holdfast disk reserve" in new.log.read_text(), 60)
+        assert superblock(c) == before
+        c.nvme.finish_write()
+        new.cli("--config", str(new.config), "disk", "reserve", "--yes", QUORUM)
+        c.wait_members([new], 60)
+
+
+@pytest.mark.long
+def test_a_slow_controller():
+    with NvmeCluster(1, connect_takes_s=0.8) as c:
+        c.nodes[0].cli("db", "set", "apps/shop", "Value=1")
+
+
+@pytest.mark.long
+def test_a_reconnecting_controller_is_not_taken_for_plain_tcp():
+    with NvmeCluster(1) as c:
+        node = c.nodes[0]
+        node.stop()
+        node.set_controller(0, state="connecting", tls_key="")
+        registered = dict(c.nvme.reservations[1, 0].keys)
+        node.start()
+        wait_for("the node waits", lambda: "no controller is connected" in node.cli("cluster", "status", check=False).stdout, 30)
+        assert c.nvme.reservations[1, 0].keys == registered
+        node.set_controller(0, state="live", tls_key="1f2e3d4c")
+        c.wait_members([node])
+        assert c.nvme.reservations[1, 0].holder == node.host
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("choices, passes", [({"same_key_counts": False}, True), (CANNOT_FENCE["separate portals"][0], False)])
+def test_the_fencing_test(choices, passes):
+    with NvmeCluster(2, quorum="iscsi", **choices) as c:
+        checked = c.nodes[0].cli("--config", str(c.nodes[0].config), "cluster", "check", "--disk", DATA, "--yes", "--json", check=False, timeout=200)
+        report = json.loads(checked.stdout)
+        assert all(node["items"]["reservations"] for node in report["nodes"]), report["findings"]
+        assert passes == all(finding["item"] != "reservations" for finding in report["findings"]), report["findings"]
