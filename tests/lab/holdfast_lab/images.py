@@ -43,6 +43,8 @@ ROOT_PACKAGES = (
     "cryptsetup-bin", "samba", "smbclient", "cifs-utils",
     # The target's commands in the manual.
     "targetcli-fb",
+    # The commands of the NVMe guide.
+    "nvme-cli",
 )  # fmt: skip
 
 #: The image for `Lab(servers=True)` also has the packages that the guides install.
@@ -61,7 +63,7 @@ LEFT_OUT = (
 #: Enabled by their packages; in the lab whoever wants one starts it.
 NOT_AT_BOOT = ("nginx", "apache2", "postgresql", "rsync", "lvm2-monitor", "multipathd", "multipath-tools", "docker", "containerd",
                "podman", "podman-auto-update", "podman-restart", "chrony", "ssh", "smbd", "nmbd", "samba-ad-dc",
-               "rtslib-fb-targetctl", "targetclid")
+               "rtslib-fb-targetctl", "targetclid", "nvmf-autoconnect", "nvmefc-boot-connections")
 
 #: Loaded by the initramfs; everything else is loaded by the guest from its root.
 BOOT_MODULES = (
