@@ -167,8 +167,9 @@ bool Membership::on_heartbeat(NodeId from, Incarnation incarnation, int network,
   const bool is_awaited = phase_ == Phase::member && peers_[from].heartbeat_epoch != view_.epoch.value &&
                           view_.contains(from, incarnation);
   if (!note_peer(peers_[from], incarnation, network, hb, received_at)) return false;
-  // No lease was renewed during the regroup, so the first echoes of a view must not wait for the interval.
-  if (is_awaited && std::ranges::all_of(view_.members, has_installed)) next_heartbeat_ = now;
+  // A failure uses up most of each lease, so the first echoes after it must not wait for the interval.
+  if (is_awaited && now < join_blocked_until_ && std::ranges::all_of(view_.members, has_installed))
+    next_heartbeat_ = now;
   switch (phase_) {
     case Phase::joining:
     case Phase::forming:
