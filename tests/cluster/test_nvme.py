@@ -49,6 +49,7 @@ def test_the_probe_reports_only_what_it_has_tried():
         assert not any("writes in flight" in step["name"] for step in report["exercise"])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("flaw", CANNOT_FENCE)
 def test_a_target_that_cannot_fence_is_refused(flaw):
     choices, cause = CANNOT_FENCE[flaw]
