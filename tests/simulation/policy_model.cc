@@ -164,7 +164,10 @@ void Model::advance(double time) {
   now = time;
   for (Group& group : groups) {
     const Node& owner = nodes[group.owner];
-    if (group.failed && group.wanted && owner.up && now >= group.down_until) forgive(group);
+    if (group.failed && group.wanted && owner.up && now >= group.down_until) {
+      forgive(group);
+      group.is_retried = true;
+    }
     if (group.cold_until != 0 && owner.up && group.heading == group.owner && !waits_for_preferred(group)) {
       const auto best = best_nodes(group, false);
       if (best.empty() || best.front() == group.owner || !prefers(group, best.front())) group.cold_until = 0;
@@ -224,13 +227,14 @@ std::string Model::owner_changes(Group& group, int to) {
   group.owned_since = now;
   group.waiting_since = group.first_waited = never;
   group.cold_until = group.move_to = 0;
-  group.started = group.runs = false;
+  group.started = group.runs = group.is_retried = false;
   return violation;
 }
 
 std::string Model::starts(Group& group, int node) {
   const bool allowed = could_start(group);
-  const bool in_place = group.started;
+  // The other resource of a failed group keeps running, so a retry need not wait for anything.
+  const bool in_place = std::exchange(group.is_retried, false) || group.started;
   group.runs = group.started = true;
   if (node != group.owner) return "starts on a node that does not own it";
   if (!allowed) return "starts although it must stay offline";

@@ -54,6 +54,7 @@ struct Group {
   int heading = 0;       // the destination of a move in progress, or the owner
   bool fails_over = false;
   bool failed = false;
+  bool is_retried = false;
   double owned_since = 0;
   double down_until = 0;  // after the restarts are used up
   double cold_until = 0;  // 0: placed since the cluster started

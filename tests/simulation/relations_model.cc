@@ -90,6 +90,7 @@ void Model::fail(size_t group, int node, const std::string& what) {
 }
 
 void Model::begin_phase() {
+  observe();  // A program that was killed in the last phase may be unnoticed.
   phase = {};
   // A command can complete a failover that found no node. That failover displaces groups without an order.
   phase.has_fault = std::ranges::any_of(groups, [&](const Group& group) {
