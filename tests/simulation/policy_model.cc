@@ -89,7 +89,8 @@ int Model::failback_target(const Group& group, double slack) const {
 
 // The mixed histories check which nodes a retry must use.
 bool Model::may_be_retried_on(const Group& group, int id) const {
-  return group.failed && group.failovers < group.failover_threshold && can_take(group, id);
+  return (group.failed || group.is_retried) && group.failovers < group.failover_threshold &&
+         can_take(group, id);
 }
 
 bool Model::could_start(const Group& group) const {
