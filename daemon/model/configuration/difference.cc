@@ -5,7 +5,7 @@
 #include "model/properties/address_notation.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
-#include "model/state/dependency_graph.h"
+#include "model/relations/dependency_graph.h"
 #include "model/state/facts.h"
 
 namespace holdfast::core {

@@ -9,11 +9,11 @@
 #include "base/text/shell_word.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
+#include "model/relations/dependency_graph.h"
 #include "model/relations/parallel.h"
 #include "model/schema/conflicts.h"
 #include "model/schema/objects.h"
 #include "model/schema/relation_rules.h"
-#include "model/state/dependency_graph.h"
 #include "model/state/facts.h"
 #include "proto/published.h"
 

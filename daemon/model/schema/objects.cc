@@ -5,7 +5,7 @@
 #include <set>
 
 #include "model/properties/fields.h"
-#include "model/state/dependency_graph.h"
+#include "model/relations/dependency_graph.h"
 #include "model/state/facts.h"
 #include "model/state/left.h"
 

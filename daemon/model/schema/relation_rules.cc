@@ -7,10 +7,10 @@
 #include "base/text/shell_word.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
+#include "model/relations/dependency_graph.h"
 #include "model/relations/parallel.h"
 #include "model/relations/relations.h"
 #include "model/schema/objects.h"
-#include "model/state/dependency_graph.h"
 
 namespace holdfast::core {
 namespace {

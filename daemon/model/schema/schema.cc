@@ -7,10 +7,10 @@
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "model/properties/timing.h"
+#include "model/relations/dependency_graph.h"
 #include "model/schema/objects.h"
 #include "model/schema/raw_changes.h"
 #include "model/schema/relation_rules.h"
-#include "model/state/dependency_graph.h"
 #include "model/state/disks.h"
 #include "model/state/facts.h"
 

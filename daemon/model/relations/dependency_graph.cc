@@ -1,4 +1,4 @@
-#include "model/state/dependency_graph.h"
+#include "model/relations/dependency_graph.h"
 
 #include <algorithm>
 
