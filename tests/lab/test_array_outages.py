@@ -27,6 +27,8 @@ def cluster(lab, deb):
     for page, sections in GUIDES.items():
         for section in sections:
             reader.follow(page, section)
+            if section == "Create the cluster":  # On a busy host, frequent heartbeats leave an emulated machine no time for its services.
+                lab.nodes[0].check("holdfast cluster set HeartbeatIntervalMs=250", timeout=60)
     for node in lab.nodes:  # The client has no password.
         node.check(f"sed -i '1i host all postgres 10.77.1.0/24 trust' /etc/postgresql/{config.POSTGRESQL}/main/pg_hba.conf")
     made = LabCluster(lab)
