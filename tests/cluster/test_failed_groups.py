@@ -111,6 +111,13 @@ def test_commands_name_the_groups_that_they_stop_and_ask_on_a_terminal():
         assert "'app'" in n1.cli("group", "move", "db", "n2").stdout
         assert programs.find("app") not in (None, before)
 
+        n1.cli("group", "create", "test", "PersistentState=0", "ApartFrom=db")
+        create(n1, "test", "test", "generic-program", f"CommandLine={programs.script} test")
+        n1.cli("group", "online", "test", "--node", "n1")
+        n1.cli("node", "pause", "n2")
+        assert "'test'" in n1.cli("group", "move", "db", "n1").stdout
+        assert n1.cli("group", "online", "test", "--node", "n1", check=False).returncode == 1
+
 
 @pytest.mark.long
 @pytest.mark.parametrize("limit", ["300s", "20s"])

@@ -72,9 +72,10 @@ bool AvailableRule::could_run(const Group& group, int node) const {
   const auto is_interrupted = [&](const auto& entry) {
     const Group& other = entry.second;
     if (&other == &group) return services_.has_program_on(group, group.owner);
-    return !group.leader.empty() && &services_.root(other) == &services_.root(group) &&
+    return (&services_.root(other) == &services_.root(group) ||
+            (other.apart_from == group.name && other.owner == node)) &&
            std::ranges::any_of(other.resources,
-                               [&](const Resource& one) { return services_.runs(other, one, group.owner); });
+                               [&](const Resource& one) { return services_.runs(other, one, other.owner); });
   };
   if (node != group.owner && group.tried_on.contains(node) &&
       std::ranges::any_of(services_.groups(), is_interrupted))

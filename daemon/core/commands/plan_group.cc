@@ -243,10 +243,8 @@ Status Planner::group_online() {
   if (resources.empty()) plan_.remark = "the group has no resources: there is nothing to bring online";
   if (tree_.get("cluster", cluster::Maintenance) || tree_.get(key, group::Maintenance))
     plan_.remark = "the group is in maintenance, and starts when the maintenance ends";
-  if (command_.target().empty())
-    wait_for(Wait::Kind::group_online, object_);
-  else
-    wait_for(Wait::Kind::group_owner, object_, find_node(tree_, command_.target())->id);
+  wait_for(Wait::Kind::group_online, object_,
+           command_.target().empty() ? NodeId() : find_node(tree_, command_.target())->id);
   return check_required_groups();
 }
 
@@ -296,6 +294,7 @@ Status Planner::group_move() {
     drop(key, group::Repair);
   }
   keep_chosen_node(key);
+  if (failover::is_running(tree_, object_, context_.members)) plan_.wait.others.push_back(object_);
   wait_for(Wait::Kind::group_owner, object_, to);
   return {};
 }

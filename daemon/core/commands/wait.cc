@@ -309,6 +309,9 @@ WaitResult judge_object(const Tree& tree, NodeSet members, const Wait& wait) {
     case Wait::Kind::nothing:
       return reached();
     case Wait::Kind::group_online:
+      if (auto result = wait.node.is_none() ? reached() : group_owner(tree, members, wait);
+          result.kind != WaitResult::Kind::reached)
+        return result;
       return group_online(tree, members, wait.object);
     case Wait::Kind::group_offline:
       return group_offline(tree, members, wait.object);

@@ -13,7 +13,7 @@ namespace holdfast::core {
 struct Wait {
   enum class Kind : uint8_t {
     nothing,
-    group_online,
+    group_online,  // on `node`, if it is set
     group_offline,
     group_owner,  // `object` is owned by `node`, and online there if it is wanted online
     resource_online,

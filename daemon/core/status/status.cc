@@ -283,6 +283,9 @@ void warn_resource(const Tree& tree, const api::ResourceStatus& resource, api::S
   const std::string& name = resource.name();
   if (const auto notice = published_value(resource.published(), published_name::warning); !notice.empty())
     warn(status, warning::resource_notice, {.resource = name}, "resource '" + name + "': " + notice);
+  if (!published_value(resource.published(), published_name::unreachable).empty())
+    warn(status, warning::resource_notice, {.resource = name},
+         fmt::format("resource '{}': the disk does not answer. Check its paths with: multipath -ll", name));
   if (const auto problem = published_value(resource.published(), published_name::start_problem);
       !problem.empty()) {
     const std::string owner = node_name(tree, NodeId{tree.get(group_path(resource.group()), group::Owner)});

@@ -3,7 +3,6 @@
 
 #include "core/failover/executor/executor.h"
 #include "model/properties/bounds.h"
-#include "model/state/readiness.h"
 #include "model/state/storage_stack.h"
 #include "proto/published.h"
 
@@ -21,10 +20,12 @@ Duration in_ms(uint64_t number) {
 
 bool Executor::is_outage_shared(const std::string& disk) const {
   const Tree& tree = host_.database();
+  const auto resources = tree.resources_of(tree.get(resource_path(disk), resource::Group));
   bool is_reached = false;
   for (const NodeId node : host_.members() - NodeSet::of(host_.self()))
-    is_reached = is_reached || (may_own(tree, disk, node_name(tree, node)) &&
-                                !is_in(disk, tree.get(node_path(node), node::Unreachable)));
+    is_reached =
+        is_reached || (failover::permission_to_start(tree, resources, node, host_.wall_time_ms()).ok() &&
+                       !is_in(disk, tree.get(node_path(node), node::Unreachable)));
   return host_.updates_stalled() || !is_reached;
 }
 

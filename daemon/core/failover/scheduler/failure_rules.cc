@@ -40,20 +40,31 @@ bool fail_over(Subject& s, const Admission& admission, const std::string& reason
   return s.start_move(admission, reason);
 }
 
+bool other_member_runs(const Subject& s) {
+  const std::string& leader = s.now.relations().placed_with(s.group.name);
+  const auto runs = [&](const std::string& group) {
+    return group != s.group.name && failover::is_running(s.tree, group, s.now.members);
+  };
+  return runs(leader) || std::ranges::any_of(s.now.relations().of(leader).followers, runs);
+}
+
 // True if a move would interrupt a service of this group, or another group that this follower takes along.
-bool unit_still_serves(const Subject& s) {
+bool still_serves(const Subject& s) {
   const auto serves = [&](const std::string& name) {
     const std::string type = s.tree.get(resource_path(name), resource::Type);
     return resource_state(s.tree, name) == ResourceState::online && !failover::is_storage(type) &&
            type != ip_address::type_name && type != network_name::type_name;
   };
-  const auto runs = [&](const std::string& group) {
-    return group != s.group.name && failover::is_running(s.tree, group, s.now.members);
-  };
-  return std::ranges::any_of(s.resources, serves) ||
-         (!s.links.leader.empty() &&
-          (runs(s.links.leader) ||
-           std::ranges::any_of(s.now.relations().of(s.links.leader).followers, runs)));
+  return std::ranges::any_of(s.resources, serves) || (!s.links.leader.empty() && other_member_runs(s));
+}
+
+// The nodes on which another attempt would stop a healthy service.
+NodeSet costly_nodes(const Subject& s) {
+  if (still_serves(s) || other_member_runs(s)) return node_ids(s.tree);
+  NodeSet nodes;
+  for (const auto& other : s.links.displaces)
+    if (failover::is_running(s.tree, other, s.now.members)) nodes.add(s.now.snapshot().node_of(other));
+  return nodes;
 }
 
 // The resources whose failure concerns the group.
@@ -61,16 +72,26 @@ std::vector<std::string> failed_resources(const Subject& s) {
   std::vector<std::string> failed = s.resources;
   std::erase_if(failed, [&](const std::string& name) {
     return !is_in(name, s.group.failed_resources) &&
-           (resource_state(s.tree, name) != ResourceState::failed || failover::is_unproven(s.tree, name) ||
-            failover::is_missing_half(s.tree, name));
+           (resource_state(s.tree, name) != ResourceState::failed ||
+            failover::read_resource(s.tree, name).restart_action != 2 ||
+            failover::is_unproven(s.tree, name) || failover::is_missing_half(s.tree, name));
   });
   return failed;
 }
 
-bool has_run_and_failed(const Subject& s, const std::vector<std::string>& failed_before) {
-  return std::ranges::any_of(s.resources, [&](const std::string& name) {
-    return resource_state(s.tree, name) == ResourceState::failed && !is_in(name, failed_before);
-  });
+// Returns why a group that ran before its planned move cannot run on the new owner, or an empty string.
+std::string cause_of_failed_move(const Subject& s) {
+  const auto before = s.key.get(group::FailedBeforeMove);
+  const auto has_newly_failed = [&](const std::string& name) {
+    return resource_state(s.tree, name) == ResourceState::failed && !is_in(name, before);
+  };
+  if (s.group.failover_wanted() && (before.empty() || std::ranges::any_of(s.resources, has_newly_failed)))
+    return s.key.text(group::Reason, "a resource failed");
+  if (s.links.required.empty() || !failover::should_run(s.tree, s.group.name)) return {};
+  const Fitness here = s.now.snapshot().relation_fitness(s.group.name, s.group.owner);
+  const bool instance_has_failed =
+      here.unfit == Unfit::no_instance && derive_group_state(s.tree, here.detail) == GroupState::failed;
+  return instance_has_failed ? "the node " + here.text() : "";
 }
 
 // The members that lack the storage or the network of the group.
@@ -91,7 +112,7 @@ void await_nodes(Subject& s, NodeSet awaited, NodeSet tried) {
   const NodeSet not_ready = members_not_ready(s);
   const NodeSet unavailable =
       node_ids(s.tree) - nodes_ready_for(s.now, s.group.name) - NodeSet::of(s.group.owner);
-  const NodeSet excused = unit_still_serves(s) ? not_ready : not_ready | unavailable;
+  const NodeSet excused = still_serves(s) ? not_ready : not_ready | unavailable;
   set_nodes(s, group::RetryAwaits, awaited | not_ready | unavailable);
   set_nodes(s, group::TriedOn, tried - (excused - nodes_in(s, group::RetriedOn)));
 }
@@ -99,11 +120,12 @@ void await_nodes(Subject& s, NodeSet awaited, NodeSet tried) {
 // Returns the pause before the next timed retry, or nothing if only an administrator may retry the group.
 std::optional<Duration> next_pause(const Subject& s) {
   std::optional<Duration> shortest;
-  // A scheduler of an earlier release names no resource.
-  for (const auto& name : s.group.failed_resources.empty() ? s.resources : s.group.failed_resources) {
+  // A scheduler of an earlier release names no resource, and the states are lost when the owner restarts.
+  const auto failed = s.group.failed_resources.empty() ? failed_resources(s) : s.group.failed_resources;
+  for (const auto& name : failed.empty() ? s.resources : failed) {
     if (!is_in(name, s.resources)) return Duration();  // The failed resource is gone.
     const auto facts = failover::read_resource(s.tree, name);
-    if (!s.group.failed_resources.empty() && facts.retry_period_ms == infinite) return std::nullopt;
+    if (facts.restart_action == 2 && facts.retry_period_ms == infinite) return std::nullopt;
     if (const auto pause = failover::retry_pause(facts, s.key.get(group::Retries)))
       shortest = std::min(shortest.value_or(*pause), *pause);
   }
@@ -130,10 +152,9 @@ bool retry_in_place(Subject& s, const std::string& why) {
 
 // None of these moves counts against FailoverThreshold. Each node is tried once, so the moves come to an end.
 bool return_failed_move(Subject& s) {
-  if (!s.group.failover_wanted() || s.group.return_to.is_none()) return false;
-  if (const auto before = s.key.get(group::FailedBeforeMove);
-      !before.empty() && !has_run_and_failed(s, before))
-    return false;
+  if (s.group.return_to.is_none()) return false;
+  const std::string cause = cause_of_failed_move(s);
+  if (cause.empty()) return false;
   const auto leader = failover::read_group(s.tree, s.now.relations().placed_with(s.group.name));
   if (leader.owner != s.group.owner || leader.moving()) return false;  // The group follows its leader.
   const NodeSet tried = s.group.move_failed_on | leader.move_failed_on | NodeSet::of(s.group.owner);
@@ -141,8 +162,7 @@ bool return_failed_move(Subject& s) {
   if (!admission || s.tree.get(node_path(admission.to), node::Draining))
     if (Admission other = s.admit(MoveKind::go_back, tried)) admission = std::move(other);
 
-  const std::string failure =
-      fmt::format("could not start on '{}': {}", s.owner_name(), s.key.get(group::Reason));
+  const std::string failure = fmt::format("could not start on '{}': {}", s.owner_name(), cause);
   const auto note_failure = [&](const std::string& path) {
     s.edit.set(path, group::MoveFailedOn, tried.bits())
         .set(path, group::MoveFailure, failure)
@@ -253,7 +273,7 @@ bool retry(Subject& s) {
     std::erase_if(earlier,
                   [&](const auto& name) { return resource_state(s.tree, name) == ResourceState::online; });
     s.edit.set(s.path, group::FailedEarlier, earlier);
-    if (!unit_still_serves(s)) s.drop({group::TriedOn});
+    set_nodes(s, group::TriedOn, tried & costly_nodes(s));
     return retry_in_place(s, " after RetryPeriodOnFailure");
   }
   s.check_after(until_wall_time(since + pause_ms, s.now.wall_ms));

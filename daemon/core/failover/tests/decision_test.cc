@@ -150,6 +150,35 @@ TEST_F(Decisions, OnlyTheFailedResourceSetsThePause) {
   EXPECT_EQ(decide(now(), "g").again_after, Duration::seconds(60));
 }
 
+TEST_F(Decisions, AnOptionalHelperDoesNotPreventRetries) {
+  add_resource("helper", "g");
+  commit(Edit()
+             .set("resources/helper", resource::RestartAction, 1)
+             .set("resources/helper", resource::RetryPeriodOnFailure, infinite));
+  commit(Edit().set("groups/g", group::FailoverThreshold, 0).set("groups/g", group::FailoverRequested, 1));
+  for (const char* name : {"g", "helper"}) report(name, ResourceState::failed);
+  commit(decide(now(), "g").edit);
+  EXPECT_EQ(decide(now(), "g").again_after, Duration::seconds(60));
+}
+
+TEST_F(Decisions, NeverHoldsForTheFailureThatAnEarlierReleaseRecorded) {
+  add_resource("other", "g");
+  report("g", ResourceState::failed);
+  commit(Edit()
+             .set("resources/g", resource::RetryPeriodOnFailure, infinite)
+             .set("groups/g", group::Failed, true)
+             .set("groups/g", group::FailedSince, 1));
+  EXPECT_THAT(decide(now(), "g").waits, Contains(HasSubstr("not retried")));
+}
+
+TEST_F(Decisions, RetriesDoNotRestartAHealthyFollowerAgainAndAgain) {
+  add("follower");
+  commit(Edit().set("groups/follower", group::SameNodeAs, "g"));
+  EXPECT_EQ(play_failures(), 2);
+  wall_ms += 60'000;
+  EXPECT_EQ(play_failures(), 0);
+}
+
 TEST_F(Decisions, AFollowerInMaintenanceBlocksOnlyPlannedMoves) {
   add("follower");
   commit(
