@@ -44,7 +44,7 @@ std::pair<ErrorCode, const char*> meaning_of(uint16_t status) {
       return {ErrorCode::not_found, "the namespace does not exist"};
     case 0x020:
       return {ErrorCode::permission, "the namespace is write protected"};
-    case 0x184:
+    case status_invalid_host:
       return {ErrorCode::permission, "the target does not admit this host"};
     case status_interrupted:
     case status_not_ready:

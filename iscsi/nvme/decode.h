@@ -10,7 +10,7 @@
 namespace holdfast::nvme {
 
 constexpr uint16_t status_invalid_field = 0x002, status_interrupted = 0x021, status_not_ready = 0x082,
-                   status_conflict = 0x083;
+                   status_conflict = 0x083, status_invalid_host = 0x184;
 
 // Converts a status to the errors of scsi::Lun.
 Status check_status(uint16_t status, std::string_view command, std::string_view where);

@@ -24,6 +24,14 @@ Result<std::string> holder_with(const std::vector<scsi::FullStatusEntry>& hosts,
   return fail(ErrorCode::busy, "Cannot reserve the disk: its reservation changed during the attempt");
 }
 
+// The holder stays, because the namespace would lose its reservation.
+Status leave_unless_holder(scsi::Lun& lun, ReservationKey key, Duration limit) {
+  HOLDFAST_TRY(const auto can, lun.capabilities(limit));
+  HOLDFAST_TRY(const auto hosts, lun.read_full_status(limit));
+  const auto self = std::ranges::find(hosts, can.nvme.host_id, &scsi::FullStatusEntry::transport_id);
+  return self == hosts.end() || self->holder ? Status{} : lun.register_key(key, {}, limit);
+}
+
 // A key that returns to a new session has moved to another host. A challenger may have saved the old host as
 // its victim, so its preempt must fail. Some targets ignore a preempt by the holder, so a second host sends
 // it.
@@ -38,8 +46,11 @@ Status remove_challengers(scsi::Lun& lun, ReservationKey marked, Duration limit,
   if (challengers.empty()) return {};
   HOLDFAST_TRY(const auto second, connect());
   RETURN_IF_ERROR(second->register_key({}, marked, limit));
-  for (const ReservationKey key : challengers) RETURN_IF_ERROR(preempt_and_wait(*second, marked, key));
-  return second->register_key(marked, {}, limit);
+  Status preempted;
+  for (const ReservationKey key : challengers)
+    if (preempted) preempted = preempt_and_wait(*second, marked, key);
+  const Status left = leave_unless_holder(*second, marked, limit);
+  return preempted ? left : preempted;
 }
 
 }  // namespace
@@ -50,7 +61,7 @@ ReservationKey key_of_host(const std::vector<scsi::FullStatusEntry>& hosts, cons
 }
 
 std::string HostFence::how_to_confirm() const {
-  return fmt::format("When no write is pending on the array, run: holdfast disk reserve {}",
+  return fmt::format("When no write is pending on the array, run: holdfast {} {}", confirmation_,
                      shell_word(disk_));
 }
 
@@ -134,7 +145,21 @@ Status HostFence::drain(scsi::Lun& lun, const Order& order, ReservationKey holde
   HOLDFAST_TRY(const auto second, connect(""));
   // The second host registers first. If a late preempt removes a stand-in, it also removes the second host.
   RETURN_IF_ERROR(second->register_key({}, key, limit));
-  HOLDFAST_TRY(const Hosts hosts, second->read_full_status(limit));
+  if (Status taken = preempt_through(*second, lun, order, holder, key); !taken) {
+    // Each attempt has a new second host, so its keys would fill the table of the target. After an unknown
+    // outcome, the second host may still get the reservation, and must stay.
+    if (!taken.error().uncertain() && !leave_unless_holder(*second, key, limit))
+      taken.error().message += ". A temporary key is still registered";
+    return taken;
+  }
+  RETURN_IF_ERROR(lun.register_key({}, key, limit));
+  return preempt_and_wait(lun, key, key);
+}
+
+Status HostFence::preempt_through(scsi::Lun& second, scsi::Lun& lun, const Order& order,
+                                  ReservationKey holder, ReservationKey key) {
+  const Duration limit = order.command_limit;
+  HOLDFAST_TRY(const Hosts hosts, second.read_full_status(limit));
   RETURN_IF_ERROR(holder_with(hosts, holder));
   RETURN_IF_ERROR(lun.register_key(key_of_host(hosts, order.host_id), key, limit));
   // They stay connected, because Linux can crash if it preempts a host whose last controller is closing.
@@ -142,13 +167,11 @@ Status HostFence::drain(scsi::Lun& lun, const Order& order, ReservationKey holde
   for (const std::string& victim : victims_.of(key)) {
     if (victim == order.host_id) continue;
     if (const auto present = key_of_host(hosts, victim); !present.is_none() && present != key)
-      RETURN_IF_ERROR(preempt_and_wait(*second, key, present));
+      RETURN_IF_ERROR(preempt_and_wait(second, key, present));
     HOLDFAST_TRY(stand_ins.emplace_back(), connect(victim));
     RETURN_IF_ERROR(stand_ins.back()->register_key({}, key, limit));
   }
-  RETURN_IF_ERROR(preempt_and_wait(*second, key, key));
-  RETURN_IF_ERROR(lun.register_key({}, key, limit));
-  return preempt_and_wait(lun, key, key);
+  return preempt_and_wait(second, key, key);
 }
 
 Status HostFence::finish(scsi::Lun& lun, const Order& order, ReservationKey key) {

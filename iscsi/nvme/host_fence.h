@@ -17,9 +17,14 @@ class HostFence {
  public:
   // Opens another connection to the namespace, as the given host. An empty host id selects a new one.
   using Connect = std::function<Result<std::unique_ptr<scsi::Lun>>(const std::string& host_id)>;
-  // `disk` names the namespace in messages and in `records`.
-  explicit HostFence(std::string disk = "DEVICE", Connect connect = {}, Records records = {})
-      : disk_(std::move(disk)), connect_(std::move(connect)), victims_(disk_, std::move(records)) {}
+  // `disk` names the namespace in messages and in `records`. With the command `confirmation`, an
+  // administrator confirms that no write is pending.
+  explicit HostFence(std::string disk = "DEVICE", Connect connect = {}, Records records = {},
+                     const char* confirmation = "disk reserve")
+      : disk_(std::move(disk)),
+        confirmation_(confirmation),
+        connect_(std::move(connect)),
+        victims_(disk_, std::move(records)) {}
 
   struct Order {
     std::string host_id;    // of `lun`
@@ -43,11 +48,14 @@ class HostFence {
   Status try_take(scsi::Lun& lun, const Order& order);
   Status preempt_holder(scsi::Lun& lun, const Order& order, const Hosts& hosts, ReservationKey key);
   Status drain(scsi::Lun& lun, const Order& order, ReservationKey holder, ReservationKey key);
+  Status preempt_through(scsi::Lun& second, scsi::Lun& lun, const Order& order, ReservationKey holder,
+                         ReservationKey key);
   Status finish(scsi::Lun& lun, const Order& order, ReservationKey key);
   Result<std::unique_ptr<scsi::Lun>> connect(const std::string& host_id) const;
   std::string how_to_confirm() const;
 
   std::string disk_;
+  const char* confirmation_;
   Connect connect_;
   Victims victims_;
   ReservationKey answered_;  // The target has answered every preempt with this key.

@@ -60,6 +60,12 @@ std::vector<scsi::Attachment> portals_of(const std::string& device, const std::s
   return out;
 }
 
+std::string unconnected_portal(const std::string& device) {
+  for (const auto& controller : disk::nvme_controllers(device))
+    if (is_plain_tcp(controller) && !controller.live) return controller.address;
+  return {};
+}
+
 Result<std::unique_ptr<scsi::Lun>> connect_as(const std::vector<scsi::Attachment>& paths,
                                               const std::string& host_id, Duration limit) {
   Status opened = fail(ErrorCode::unsupported, "a second host id needs TCP without TLS or authentication");

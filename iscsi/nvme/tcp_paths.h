@@ -21,6 +21,9 @@ std::vector<scsi::Attachment> tcp_paths(const std::vector<std::string>& devices,
 // Returns the working paths that native multipath hides behind `device`, if there are several.
 std::vector<scsi::Attachment> portals_of(const std::string& device, const std::string& sys = "/sys");
 
+// Returns the address of a TCP portal that portals_of() omits because it is reconnecting, or an empty string.
+std::string unconnected_portal(const std::string& device);
+
 // Opens the first path that works, as the given host. An empty `host_id` selects a new host id. `limit`
 // applies to each path. Errors: unsupported without paths, and those of scsi::Lun::open().
 Result<std::unique_ptr<scsi::Lun>> connect_as(const std::vector<scsi::Attachment>& paths,

@@ -108,7 +108,12 @@ class TcpTransport : public Transport {
                           {uint32_t{queue_id} << 16, queue_id == 0 ? entries : 1, keep_alive_ms},
                           data.data(),
                           static_cast<uint32_t>(data.size())};
-    HOLDFAST_TRY(const uint64_t result, run(*queue, connect, deadline));
+    HOLDFAST_TRY(const Completion done, queue->execute(connect, true, deadline));
+    // Targets give this status for a host id that does not belong to the host NQN.
+    constexpr uint16_t invalid_parameters = 0x182;
+    RETURN_IF_ERROR(check_status(done.status == invalid_parameters ? status_invalid_host : done.status,
+                                 connect.name, "the target"));
+    const uint64_t result = done.result;
     if ((result >> 16 & 0xffff) != 0)
       return fail(ErrorCode::unsupported,
                   "the target requires authentication, which only the kernel provides");

@@ -174,12 +174,15 @@ Status check_shared_reservations(const std::vector<ProbePath>& paths, Reservatio
   std::erase_if(working, [&](const ProbePath& path) { return !path.lun->ensure_open(limit); });
   if (working.size() < 2) return {};
   Lun& first = *working.front().lun;
-  RETURN_IF_ERROR(first.register_ignore(key, limit));
+  // A temporary key could replace the key of the holder, and its removal would release the reservation.
+  HOLDFAST_TRY(const Reservation now, first.read_reservation(limit));
+  if (!now.key.is_none()) key = now.key;
+  if (now.key.is_none()) RETURN_IF_ERROR(first.register_ignore(key, limit));
   Status shared;
   for (const ProbePath& other : working)
     if (const auto seen = other.lun->read_keys(limit); seen && !is_in(key, seen->keys))
       shared = not_shared(working.front(), other);
-  const Status removed = first.register_key(key, {}, limit);
+  const Status removed = now.key.is_none() ? first.register_key(key, {}, limit) : Status{};
   return shared ? removed : shared;
 }
 

@@ -33,8 +33,8 @@ struct CommandTest {
 CommandTest test_commands(const std::vector<ProbePath>& paths, const Capabilities& can, uint16_t tag,
                           Duration limit);
 
-// Registers a temporary key on the first path that works, and reads it on the others. Paths that do not
-// answer are skipped. Errors: unsupported names a path that keeps reservations of its own.
+// Reads the holder's key of the first path on the others, or else registers `key` for that time. Paths that
+// do not answer are skipped. Errors: unsupported names a path that keeps reservations of its own.
 Status check_shared_reservations(const std::vector<ProbePath>& paths, ReservationKey key, Duration limit);
 
 }  // namespace holdfast::scsi

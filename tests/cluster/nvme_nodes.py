@@ -71,9 +71,13 @@ class NvmeNode(Node):
     def probe(self, *options: str) -> dict:
         return json.loads(self.holdfast("disk", "probe", "--json", "--yes", *options, DATA).stdout)[0]["probe"]
 
-    def create(self, quorum: str = QUORUM) -> subprocess.CompletedProcess:
+    def create(self, quorum: str = QUORUM, *options: str) -> subprocess.CompletedProcess:
         return self.holdfast("cluster", "create", "--name", "test", "--node", self.name, "--address", f"a={self.address['a']}",
-                             "--address", f"b={self.address['b']}", "--quorum", quorum, "--dir", str(self.folder / "etc"), "--no-start")
+                             "--address", f"b={self.address['b']}", "--quorum", quorum, "--dir", str(self.folder / "etc"), "--no-start", *options)
+
+    def as_root(self, *argv: str) -> subprocess.CompletedProcess:
+        """Runs a command that reads holdfast.toml, and confirms it."""
+        return self.cli("--config", str(self.config), *argv, "--yes", check=False, timeout=90)
 
     def write(self, data: bytes) -> bool:
         """Writes to the data disk at 1 MiB, as a file system of this node would."""

@@ -11,11 +11,12 @@ import struct
 import threading
 import time
 import uuid
+from collections.abc import Callable
 
 SUBSYSTEM = "nqn.2026-12.example.holdfast:test"
 NAMESPACE_BYTES = 64 << 20
 BLOCK_BYTES = 512
-OK, INVALID_FIELD, INTERRUPTED, CONFLICT = 0, 0x02, 0x21, 0x83
+OK, INVALID_FIELD, INTERNAL_ERROR, INTERRUPTED, CONFLICT, INVALID_PARAMETERS = 0, 0x02, 0x06, 0x21, 0x83, 0x182
 CLONE_NEWNET = 0x40000000
 
 
@@ -30,6 +31,8 @@ class Choices:
     same_key_counts: bool = True
     #: If set, other hosts see no namespace.
     known_hosts: tuple[str, ...] | None = None
+    #: Connect fails with Invalid Parameters for the host ids that this function accepts.
+    refuses_connect: Callable[[str], bool] = lambda host: False
     connect_takes_s: float = 0
 
 
@@ -88,6 +91,9 @@ class NvmeTarget:
         #: The namespace and the host of the write that stall_next_write() has caught.
         self.stalled: tuple[int, str] | None = None
         self.waiting_preempts = 0
+        #: The first report that follows the next preempt and its own report fails.
+        self.fails_after_preempt = False
+        self.reports_until_failure = 0
         self.listeners = [socket.create_server(str(driver_socket), family=socket.AF_UNIX)]
         with concurrent.futures.ThreadPoolExecutor(1) as thread:  # Only that thread changes its network namespace.
             self.listeners += thread.submit(self.listen_in, network_namespace).result()
@@ -149,6 +155,8 @@ class NvmeTarget:
                 send(9, number + struct.pack("<6xI4x", command.size))
                 data = receive(connection, 24 + command.size)[24:]
             status, answer = (OK, b"") if command.opcode == 0x7f else self.execute(command, data)
+            if command.opcode == 0x7f and self.choices.refuses_connect(host):
+                status = INVALID_PARAMETERS
             if answer:
                 send(7, number + struct.pack("<6xI4x", len(answer)), answer)
             ready_and_keep_alive_ms = 2001
@@ -163,6 +171,9 @@ class NvmeTarget:
             if command.opcode == 0x02:
                 return OK, bytes(self.media[command.namespace][at:at + command.size])
             if command.opcode == 0x0e:
+                self.reports_until_failure -= 1
+                if self.reports_until_failure == 0:
+                    return INTERNAL_ERROR, bytes(command.size)
                 return OK, reservation.report().ljust(command.size, b"\0")[:command.size]
             run = {0x01: self.write, 0x0d: self.register, 0x11: self.acquire, 0x15: self.release}[command.opcode]
             return run(reservation, command, data), b""
@@ -217,6 +228,8 @@ class NvmeTarget:
         for _, host in victims:
             reservation.remove(host)
         reservation.generation += 1
+        if self.fails_after_preempt:
+            self.fails_after_preempt, self.reports_until_failure = False, 2
         self.waiting_preempts += self.stalled in victims
         return OK if self.changed.wait_for(lambda: self.stalled not in victims, self.choices.abort_limit_s) else INTERRUPTED
 

@@ -1,5 +1,6 @@
 """NVMe targets that make other choices than Linux, and targets that cannot fence."""
 import json
+import shutil
 import subprocess
 import threading
 
@@ -59,7 +60,16 @@ def test_a_target_that_cannot_fence_is_refused(flaw):
         assert cause in node.create().stderr
     with NvmeCluster(1, quorum="iscsi", **choices) as c:
         assert c.start_disk().returncode != 0
-        assert cause in c.nodes[0].status()["resources"][0]["message"]
+        node = c.nodes[0]
+        assert cause in node.status()["resources"][0]["message"]
+        assert node.as_root("disk", "reserve", DATA).returncode == 0
+        assert node.cli("group", "online", "db", check=False).returncode != 0
+
+        assert cause in node.as_root("disk", "reserve", "--quorum", QUORUM).stderr
+        assert not c.nvme.reservations[1, 0].keys
+        node.stop()
+        node.config.write_text(node.config.read_text().replace(c.target.url, QUORUM))
+        assert cause in node.as_root("quorum", "rebuild").stderr
 
 
 def test_a_data_disk_waits_for_the_write_after_an_interrupted_preempt():
@@ -187,3 +197,93 @@ def test_the_fencing_test(choices, passes):
         report = json.loads(checked.stdout)
         assert all(node["items"]["reservations"] for node in report["nodes"]), report["findings"]
         assert passes == all(finding["item"] != "reservations" for finding in report["findings"]), report["findings"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("options", [[], ["--force"]])
+def test_a_repeated_rebuild_waits_for_the_write_of_the_last_owner(options):
+    with NvmeCluster(2, abort_limit_s=0.5) as c:
+        new = c.nodes[1]
+        new.stop()
+        before = superblock(c)
+        fail_during_a_log_write(c)
+        for _ in range(3):
+            assert "repeat the command" in new.as_root("quorum", "rebuild", *options).stderr
+        assert superblock(c) == before
+        c.nvme.finish_write()
+        assert new.as_root("quorum", "rebuild", *options).returncode == 0
+        new.start()
+        c.wait_members([new], 60)
+
+
+@pytest.mark.long
+def test_a_rebuild_with_a_fixed_host_id_needs_confirmation_after_a_failure():
+    with NvmeCluster(1, known_hosts=(host_id(1),)) as c:
+        node = c.nodes[0]
+        fail_during_a_log_write(c)
+        node.power_on()
+        node.stop()
+        assert "holdfast disk reserve" in node.as_root("quorum", "rebuild").stderr
+        c.nvme.finish_write()
+        assert node.as_root("disk", "reserve", QUORUM).returncode == 0
+        assert node.as_root("quorum", "rebuild").returncode == 0
+
+
+@pytest.mark.long
+def test_a_new_cluster_waits_for_the_write_of_the_former_cluster():
+    with NvmeCluster(2, abort_limit_s=0.5) as c:
+        new = c.nodes[1]
+        new.stop()
+        shutil.rmtree(new.folder / "etc")
+        before = superblock(c)
+        fail_during_a_log_write(c)
+        assert "repeat the command" in new.create(QUORUM, "--force", "--yes").stderr
+        assert "holdfast disk release --force" in new.create(QUORUM, "--force", "--yes").stderr
+        assert superblock(c) == before
+        c.nvme.finish_write()
+        assert new.holdfast("disk", "release", "--force", "--yes", QUORUM).returncode == 0
+        assert new.create(QUORUM, "--force", "--yes").returncode == 0
+
+
+@pytest.mark.long
+def test_failed_drains_leave_no_keys():
+    refused = []
+    with NvmeCluster(2, quorum="iscsi", abort_limit_s=0.2) as c:
+        c.choices.refuses_connect = lambda host: host == host_id(1) and not refused.append(host)
+        fail_during_a_data_write(c)
+        c.wait_members(c.nodes[1:], 40)
+        wait_for("three drains fail", lambda: c.nodes[1].cli("group", "online", "db", check=False) and len(refused) >= 3, 60)
+        wait_for("only n2 is registered", lambda: list(c.nvme.reservations[2, 0].keys) == [host_id(2)])
+
+
+@pytest.mark.long
+def test_an_array_that_refuses_the_connection_of_another_host_id():
+    with NvmeCluster(1, refuses_connect=lambda host: host != host_id(1)) as c:
+        assert c.nvme.reservations[1, 0].holder == host_id(1)
+
+
+@pytest.mark.long
+def test_disk_reserve_leaves_an_online_disk_alone():
+    with NvmeCluster(1, quorum="iscsi") as c:
+        assert c.start_disk().returncode == 0
+        keys = dict(c.nvme.reservations[2, 0].keys)
+        assert "already reserved" in c.nodes[0].as_root("disk", "reserve", DATA).stdout
+        assert c.nvme.reservations[2, 0].keys == keys
+
+
+@pytest.mark.long
+def test_a_portal_that_is_not_connected_causes_a_warning():
+    with NvmeCluster(1, quorum="iscsi", portals=TWO_PORTALS) as c:
+        c.nodes[0].set_controller(1, state="connecting")
+        assert c.start_disk().returncode == 0
+        wait_for("the status warns", lambda: any(f"{TWO_PORTALS[1]} is not connected" in text for text in c.nodes[0].status()["warnings"]))
+
+
+@pytest.mark.long
+def test_a_failed_report_after_a_takeover_needs_no_confirmation():
+    with NvmeCluster(2, quorum="iscsi", known_hosts=(host_id(1), host_id(2))) as c:
+        assert c.start_disk().returncode == 0
+        c.nvme.fails_after_preempt = True
+        c.nodes[0].power_loss()
+        wait_for("the disk starts", lambda: c.group_online("db", c.nodes[1]) == "n2", 40)
+        assert c.nvme.reports_until_failure <= 0 and not c.nvme.fails_after_preempt

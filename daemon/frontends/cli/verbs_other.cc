@@ -38,7 +38,8 @@ void add_other_verbs(CLI::App* root, Registry& r) {
              rebuild, quorum_rebuild);
   r.here(v);
   v->add_option("--from", rebuild->from, "Use this backup file instead of the replica");
-  v->add_flag("--force", rebuild->force, "Overwrite the device even if it does not belong to this cluster");
+  v->add_flag("--force", rebuild->force,
+              "Overwrite the device even if it does not belong to this cluster, or cannot be fenced");
 
   CLI::App* disk = r.noun(root, "disk", "Probe, grow, reserve, release and dismount shared disks");
   auto probe = std::make_shared<ProbeOptions>();

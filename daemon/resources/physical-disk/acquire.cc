@@ -126,6 +126,9 @@ Status test_nvme_target(scsi::Lun& lun, const Claim& claim, bool has_preempted) 
   // A portal that has just failed must not delay a failover for long.
   const Duration open_limit = claim.is_first_use ? claim.command_limit : Duration::milliseconds(250);
   Status untested;
+  if (!claim.unconnected_portal.empty())
+    untested =
+        fail(ErrorCode::unreachable, fmt::format("portal {} is not connected", claim.unconnected_portal));
   for (const auto& portal : claim.nvme_portals ? claim.nvme_portals() : Luns()) {
     const auto seen =
         portal->open(open_limit).and_then([&] { return portal->read_keys(claim.command_limit); });
@@ -143,13 +146,15 @@ Status test_nvme_target(scsi::Lun& lun, const Claim& claim, bool has_preempted) 
 
 // Refuses a new disk on a target that cannot fence. A disk that is in use only gets a warning.
 Status confirm_nvme_disk(scsi::Lun& lun, const Claim& claim, ReservationKey previous, std::string* warning) {
+  *claim.nvme_taken_from = previous;
   const bool has_preempted = !previous.is_none() && nvme::owner_key(previous).node() != claim.own.node();
   const Status tested = test_nvme_target(lun, claim, has_preempted);
   // A portal also lacks the key if another node has just taken the disk.
   RETURN_IF_ERROR(verify(lun, claim.own, ReservationType::write_exclusive, claim.command_limit));
   if (tested) return {};
   const bool is_flaw = tested.error().code == ErrorCode::unsupported;
-  if (is_flaw && previous.is_none() && claim.is_first_use) {
+  // `disk reserve` gives a new disk a key without a generation.
+  if (is_flaw && previous.counter() == 0 && claim.is_first_use) {
     RETURN_IF_ERROR(lun.register_key(claim.own, {}, claim.command_limit));
     return fail("Cannot use the disk", Error(tested.error()));
   }
@@ -167,6 +172,8 @@ Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabili
   RETURN_IF_ERROR(judge(now, registered.keys, claim, can.data_disk_type()));
   if (claim.answered) *claim.answered = true;
   if (now.held() && can.is_nvme()) {
+    if (const auto previous = *claim.nvme_taken_from; previous && now.key == claim.own)
+      return confirm_nvme_disk(lun, claim, *previous, warning);
     RETURN_IF_ERROR(claim.nvme_fence->take(lun, {can.nvme.host_id, now.key, claim.own, limit}));
     return confirm_nvme_disk(lun, claim, now.key, warning);
   }

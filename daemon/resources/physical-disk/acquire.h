@@ -12,6 +12,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,10 @@ struct Claim {
   std::shared_ptr<nvme::HostFence> nvme_fence = std::make_shared<nvme::HostFence>();
   // Returns a closed connection for each portal that NVMe's native multipath hides. May be empty.
   std::function<Luns()> nvme_portals;
+  std::string unconnected_portal;  // which `nvme_portals` lacks; may be empty
+  // Set when an attempt has fenced an NVMe disk. The next attempt has no write to wait for.
+  std::shared_ptr<std::optional<ReservationKey>> nvme_taken_from =
+      std::make_shared<std::optional<ReservationKey>>();
   scsi::KeepWaitingForReset keep_waiting_for_reset;  // may be empty
 };
 

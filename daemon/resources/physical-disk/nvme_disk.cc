@@ -33,6 +33,7 @@ Result<std::unique_ptr<NvmeDisk>> NvmeDisk::prepare(const Device& device, nvme::
     for (const auto& portal : nvme::portals_of(path)) out.push_back(scsi::make_lun(portal));
     return out;
   };
+  claim->unconnected_portal = nvme::unconnected_portal(device.paths.front());
   HOLDFAST_TRY(auto events, nvme::EventWatch::start(device.paths, std::move(on_event)));
   return std::unique_ptr<NvmeDisk>(new NvmeDisk(*claim, std::move(events)));
 }

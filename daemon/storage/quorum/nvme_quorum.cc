@@ -3,13 +3,13 @@
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_name.h"
 #include "iscsi/block/nvme_controllers.h"
-#include "iscsi/nvme/host_fence.h"
 #include "iscsi/nvme/keys.h"
 #include "iscsi/nvme/takeover_check.h"
 #include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/clear_all.h"
 #include "iscsi/scsi/reset.h"
+#include "model/lun/layout.h"
 #include "model/properties/bounds.h"
 #include "storage/quorum/open_lun.h"
 
@@ -42,6 +42,15 @@ Status check_commands(const std::string& device, uint16_t tag) {
                             scsi::ReservationType::write_exclusive, nvme_check_limit);
 }
 
+// Nothing is written under an idle key, or after the mark of an orderly shutdown.
+Result<bool> is_idle_quorum_key(scsi::Lun& lun, ReservationKey key) {
+  if (key.counter() == 0) return true;
+  std::string bytes(core::head_bytes, '\0');
+  RETURN_IF_ERROR(lun.read(0, bytes.data(), bytes.size(), nvme_check_limit));
+  const core::HeadView head = core::decode_superblocks(bytes);
+  return head.valid && head.superblock.orderly_shutdown() && head.superblock.epoch() == key.counter();
+}
+
 }  // namespace
 
 Status check_nvme_quorum(const std::string& device, uint16_t tag) {
@@ -62,21 +71,29 @@ Status check_nvme_open_time(scsi::Lun& lun, const std::string& device) {
   return fail("the NVMe controller is too slow for holdfastd", std::move(opened.error()));
 }
 
-Status end_nvme_writes(scsi::Lun& lun, const std::string& device, ReservationKey idle_key, uint64_t level) {
+Status end_nvme_writes(scsi::Lun& lun, const std::string& device, nvme::HostFence& fence,
+                       ReservationKey idle_key, uint64_t level) {
   if (nvme_disks_of(device).empty()) return {};
   HOLDFAST_TRY(const auto can, lun.capabilities(nvme_check_limit));
   HOLDFAST_TRY(const auto hosts, lun.read_full_status(nvme_check_limit));
   const auto holder = std::ranges::find(hosts, true, &scsi::FullStatusEntry::holder);
-  nvme::HostFence fence(device);
-  // With a fixed host id, this node cannot wait for its own writes.
-  if (holder == hosts.end() ||
-      (holder->transport_id == can.nvme.host_id && !fence.is_unfinished(holder->key)))
-    return {};
-  return fence.take(lun, {.host_id = can.nvme.host_id,
-                          .holder = holder->key,
-                          .own = idle_key,
-                          .command_limit = nvme_check_limit,
-                          .may_mark = level >= nvme::level_of_marked_quorum});
+  if (holder == hosts.end()) return {};
+  HOLDFAST_TRY(const bool is_idle, is_idle_quorum_key(lun, holder->key));
+  // This host may have had another node id in an earlier cluster.
+  const bool is_self = holder->transport_id == can.nvme.host_id;
+  const NodeId node = is_self ? nvme::owner_key(holder->key).node() : idle_key.node();
+  // Others would trust the idle key of an unfinished takeover.
+  const auto own = ReservationKey::make(idle_key.tag(), holder->key.counter() + 1, node);
+  Status taken = fence.take(lun, {.host_id = can.nvme.host_id,
+                                  .holder = holder->key,
+                                  .own = own,
+                                  .command_limit = nvme_check_limit,
+                                  .is_holder_idle = is_idle && is_self,
+                                  .may_mark = level >= nvme::level_of_marked_quorum});
+  if (taken) return lun.register_key(own, idle_key, nvme_check_limit);
+  if (taken.error().uncertain())
+    taken.error().hint = "When no write is pending on the array, repeat the command";
+  return taken;
 }
 
 Status check_new_nvme_quorum(const std::string& device, uint16_t tag) {
@@ -88,13 +105,15 @@ Status check_new_nvme_quorum(const std::string& device, uint16_t tag) {
   const auto is_idle = [&](ReservationKey key) {
     return key.tag() == tag && key.counter() == 0 && key == nvme::owner_key(key);
   };
-  if (!seen.contents.empty() || !std::ranges::all_of(seen.registered.keys, is_idle)) return {};
   // The quorum owner accepts only a reserved namespace, so the paths have a key to compare.
   if (!seen.unshared_paths.empty())
-    return fail(ErrorCode::unsupported,
-                fmt::format("path {} has reservations of its own, so the storage cannot fence a node",
-                            seen.unshared_paths.front()),
-                0, "Use a single gateway, or storage whose gateways share their reservations");
+    return fail(
+        ErrorCode::unsupported,
+        fmt::format(
+            "path {} does not share reservations with the other paths, so the storage cannot fence a node",
+            seen.unshared_paths.front()),
+        0, "Use a single gateway, or storage whose gateways share their reservations");
+  if (!seen.contents.empty() || !std::ranges::all_of(seen.registered.keys, is_idle)) return {};
   return check_nvme_quorum(device, tag);
 }
 

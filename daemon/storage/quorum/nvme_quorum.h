@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "iscsi/nvme/host_fence.h"
 #include "iscsi/scsi/lun.h"
 
 namespace holdfast {
@@ -14,13 +15,14 @@ Status check_nvme_quorum(const std::string& device, uint16_t tag);
 // Opens `lun` again with the timeout of holdfastd. Does nothing for other devices.
 Status check_nvme_open_time(scsi::Lun& lun, const std::string& device);
 
-// Takes the reservation of `lun` with `idle_key`, and waits for the writes of its holder. Does nothing for
-// other devices. Errors: unsupported after an interrupted takeover, also by an earlier call. `level` is the
-// functional level of the cluster.
-Status end_nvme_writes(scsi::Lun& lun, const std::string& device, ReservationKey idle_key, uint64_t level);
+// Takes the reservation of `lun` through `fence`, waits for the writes of its holder, and leaves `idle_key`.
+// Does nothing for other devices. `level` is the functional level of the cluster. Errors: unsupported if only
+// an administrator can confirm that the writes have ended.
+Status end_nvme_writes(scsi::Lun& lun, const std::string& device, nvme::HostFence& fence,
+                       ReservationKey idle_key, uint64_t level);
 
-// For `quorum replace`: runs check_nvme_quorum() on a blank device that is unreserved or has an idle key.
-// The quorum owner decides about any other device.
+// For the next quorum of a running cluster: compares the portals, and runs check_nvme_quorum() on a blank
+// device that is unreserved or has an idle key. The quorum owner decides about any other device.
 Status check_new_nvme_quorum(const std::string& device, uint16_t tag);
 
 }  // namespace holdfast

@@ -14,6 +14,7 @@
 #include "base/disk_identity.h"
 #include "base/text/shell_word.h"
 #include "base/version.h"
+#include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/clear_all.h"
 #include "iscsi/scsi/reset.h"
@@ -253,8 +254,12 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
     if (!options.force) RETURN_IF_ERROR(refuse_foreign(lun, config, head));
     // take_device() refuses a LUN that is reserved without --force, or that has no reservations.
     const auto held = lun.read_reservation(deadline);
-    return !held || (held->held() && !options.force) ? Status{}
-                                                     : as_format_error(config, check_paths(config));
+    if (!held || (held->held() && !options.force)) return {};
+    RETURN_IF_ERROR(as_format_error(config, check_paths(config)));
+    const std::string& device = config.quorum.device;
+    nvme::HostFence fence(device, nvme::connector(device, deadline), {}, "disk release --force");
+    return as_format_error(config,
+                           end_nvme_writes(lun, device, fence, idle_key(config), functional_level_max));
   };
   HOLDFAST_TRY(auto lun, take_device(config, ours, options.force));
   core::Tree tree;
@@ -270,7 +275,8 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
 }
 
 Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const disk::Backup& source,
-                                                const disk::Checkpoint& replica, bool force) {
+                                                const disk::Checkpoint& replica, bool force,
+                                                const std::function<void(const std::string&)>& warn) {
   disk::Checkpoint state = source.state();
   const auto& files = source.files();
   core::Tree tree, known;
@@ -299,9 +305,19 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
   };
   const auto ours_and_idle = [&](scsi::Lun& lun) -> Status {
     RETURN_IF_ERROR(ours(lun));
-    if (force) return {};
+    const auto unless_forced = [&](Status checked) {
+      if (checked || !force || checked.error().code != ErrorCode::unsupported)
+        return as_format_error(config, checked);
+      warn(fmt::format("{}. Continuing because of --force", checked.error().message));
+      return Status{};
+    };
+    RETURN_IF_ERROR(unless_forced(check_paths(config)));
+    // With the records of holdfastd, either program can finish a takeover that the other has begun.
+    const std::string& device = config.quorum.device;
+    nvme::HostFence fence(device, nvme::connector(device, deadline),
+                          nvme::records_in(config.state_dir, warn));
     const uint64_t level = tree.get("cluster", core::cluster::FunctionalLevel);
-    return as_format_error(config, end_nvme_writes(lun, config.quorum.device, idle_key(config), level));
+    return unless_forced(end_nvme_writes(lun, device, fence, idle_key(config), level));
   };
   HOLDFAST_TRY(auto lun, take_device(config, ours_and_idle, true));
   state.set_last_epoch(++epoch);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -33,7 +34,9 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options);
 // Files that follow resources stay where the LUN still holds them, and come from `source` where it does not.
 // Returns the resources whose files are in neither: their versions are forgotten.
 // `replica` is the replica of this node, or empty. The new epoch and generations exceed its counters.
+// `force` also overrides a failed test of the fencing, which is then passed to `warn`.
 Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const disk::Backup& source,
-                                                const disk::Checkpoint& replica, bool force);
+                                                const disk::Checkpoint& replica, bool force,
+                                                const std::function<void(const std::string&)>& warn);
 
 }  // namespace holdfast

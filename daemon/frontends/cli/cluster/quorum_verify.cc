@@ -159,7 +159,9 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
                          redact(config->quorum.device), source, what, join(nodes, ", "))))
     return no;
   if (auto sealed = seal_files(*config, &*backup); !sealed) return report(c, sealed.error());
-  const auto without = rebuild_quorum(*config, *backup, replica, o.force);
+  const auto without = rebuild_quorum(*config, *backup, replica, o.force, [&](const std::string& text) {
+    c.err << "holdfast: " << in_one_line(text) << "\n";
+  });
   if (!without) return report(c, without.error());
   if (c.json) {
     print_json(c.out, Json{{"done", true}, {"state", what}, {"files_lost", *without}, {"nodes", nodes}});

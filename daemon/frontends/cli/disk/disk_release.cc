@@ -1,8 +1,6 @@
 // disk release: takes a disk out of the cluster's hands. A disk stays reserved when its resource goes offline
 // or is deleted (docs/internals/decisions/0004), so somebody has to say when it may be used for something
 // else.
-#include <strings.h>
-
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <ostream>
@@ -10,15 +8,13 @@
 #include "base/disk_identity.h"
 #include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
+#include "frontends/cli/disk/disk_resource.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_name.h"
 #include "iscsi/nvme/keys.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/clear_all.h"
-#include "model/properties/fields.h"
 #include "ops/session/output.h"
-#include "ops/session/redact.h"
-#include "ops/session/service.h"
 #include "storage/quorum/open_lun.h"
 
 namespace holdfast::cli {
@@ -30,27 +26,6 @@ constexpr uint32_t release_isid = 0x4d01;  // a nexus of its own: never the one 
 std::string owner_of(ReservationKey key, uint16_t tag) {
   if (tag == 0 || key.tag() != tag) return fmt::format("a key of another cluster ({})", to_string(key));
   return fmt::format("node {} of this cluster ({})", nvme::owner_key(key).node().value, to_string(key));
-}
-
-// The resource that uses this disk, or nothing.
-Result<std::string> resource_with(Context& context, const std::string& device,
-                                  const scsi::ProbeReport& disk) {
-  HOLDFAST_TRY(auto client, client::Client::connect(context.socket, service_timeout, "holdfast"));
-  HOLDFAST_TRY(auto status, client.status(service_timeout));
-  auto same = [&](const std::string& named) {
-    if (named == device || redact(named) == redact(device)) return true;
-    const auto& names = disk.capabilities.identities;
-    return std::any_of(names.begin(), names.end(),
-                       [&](const auto& name) { return strcasecmp(name.c_str(), named.c_str()) == 0; });
-  };
-  for (const auto& resource : status.resources()) {
-    if (resource.type() != core::physical_disk::type_name) continue;
-    for (const auto& p : resource.properties())
-      if (p.name() == "Device" && same(p.value())) return resource.name();
-    for (const auto& text : resource.published())
-      if (text.starts_with("Identity=") && same(text.substr(9))) return resource.name();
-  }
-  return std::string();
 }
 
 Status check(Context& context, const ReleaseOptions& o, uint16_t tag, const scsi::ProbeReport& disk) {
@@ -65,10 +40,11 @@ Status check(Context& context, const ReleaseOptions& o, uint16_t tag, const scsi
       return fail(ErrorCode::foreign, fmt::format("the disk is registered with {}", owner_of(key, tag)), 0,
                   "If no host uses the disk any more, add --force");
   if (tag == 0) return {};
-  auto resource = resource_with(context, o.device, disk);
-  if (resource && !resource->empty())
-    return fail(ErrorCode::busy, fmt::format("the disk belongs to resource '{}'", *resource), 0,
-                fmt::format("Delete the resource first: holdfast resource delete {}", shell_word(*resource)));
+  auto resource = resource_of_disk(context.socket, o.device, disk);
+  if (resource && !resource->name().empty())
+    return fail(
+        ErrorCode::busy, fmt::format("the disk belongs to resource '{}'", resource->name()), 0,
+        fmt::format("Delete the resource first: holdfast resource delete {}", shell_word(resource->name())));
   if (!resource && !o.force)
     return fail(ErrorCode::unreachable, "holdfastd does not answer, so a resource may still use the disk", 0,
                 "Start holdfastd. If the cluster is stopped on every node, add --force");

@@ -7,12 +7,15 @@
 
 #include "base/disk_identity.h"
 #include "frontends/cli/common/actions.h"
+#include "frontends/cli/disk/disk_resource.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_name.h"
 #include "iscsi/nvme/keys.h"
 #include "iscsi/probe/probe.h"
+#include "iscsi/scsi/clear_all.h"
 #include "iscsi/scsi/reset.h"
 #include "ops/session/output.h"
+#include "storage/quorum/nvme_quorum.h"
 #include "storage/quorum/open_lun.h"
 
 namespace holdfast::cli {
@@ -94,7 +97,13 @@ int disk_reserve(Context& context, const ReserveOptions& o) {
                      "If no host uses the disk any more, run: holdfast disk release --force DEVICE"});
   const auto unproved = has_unproved_writes(**lun, disk, o.device);
   if (!unproved) return refuse(unproved.error());
-  const bool was_reserved = disk.reservation.held() && !*unproved;
+  // A disk can be online without a mount or a write. If holdfastd does not answer, it runs no resource.
+  const bool is_online =
+      *unproved &&
+      resource_of_disk(context.socket.empty() ? config->socket_path() : context.socket, o.device, disk)
+          .map([](const auto& resource) { return resource.state_text() == "Online"; })
+          .value_or(false);
+  const bool was_reserved = disk.reservation.held() && (!*unproved || is_online);
   if (!was_reserved) {
     if (const int no = confirm(context, fmt::format("This reserves {} for the cluster. A write that is still "
                                                     "pending on the storage could damage its data",
@@ -105,6 +114,12 @@ int disk_reserve(Context& context, const ReserveOptions& o) {
     if (auto done = reserve_for_cluster(**lun, disk, ReservationKey::make(tag, 0, config->node), o.quorum);
         !done)
       return refuse(done.error());
+  }
+  // `quorum replace` cannot run this test for a user who is not root. An unreserved disk is not accepted.
+  if (auto fit = o.quorum && !disk.reservation.held() ? check_new_nvme_quorum(o.device, tag) : Status{};
+      !fit) {
+    if (!scsi::clear_all(**lun, reserve_timeout)) fit.error().message += ". The disk is still reserved";
+    return refuse(fit.error());
   }
   if (context.json)
     print_json(context.out, Json{{"device", shown}, {"was_reserved", was_reserved}});

@@ -223,6 +223,7 @@ int quorum_replace(Context& c, const ChangeOptions& typed) {
   if (int no =
           confirm_on_terminal(c, fmt::format("This overwrites the LUN {} with the quorum", redact(o.target))))
     return no;
+  // Without access to the node's files, the earlier test of `disk reserve --quorum` must suffice.
   if (const auto config = load_node_config(c.config_path))
     if (auto checked = check_new_nvme_quorum(o.target, cluster_tag(config->cluster_id)); !checked)
       return report(c, fail(fmt::format("Cannot move the quorum to {}", o.target), checked.error()).value());
