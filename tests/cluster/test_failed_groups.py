@@ -138,3 +138,30 @@ def test_a_pause_of_the_array_uses_no_restart_and_no_failover(limit):
         wait_for("the group is online", lambda: c.group_online("shop", n1) == "n1", 30)
         assert (programs.find("db") == before) == (limit == "300s")
         assert not stored(n1, "shop", "FailoverCount") and "Restarts" not in n1.json("db", "get", "resources/disk")
+
+
+@pytest.mark.long
+def test_a_command_fails_if_a_new_resource_does_not_run_again():
+    with Cluster(2, journals=True) as cluster:
+        programs, (n1, n2) = Programs(cluster), cluster.nodes
+        programs.add("db")
+        n2.sh("touch /run/web.broken")
+        create(n1, "web", "db", "generic-program", f"CommandLine={programs.script} web", "RestartThreshold=0")
+        programs.await_nodes(web="n1")
+        assert n2.cli("node", "stop", "n1", check=False).returncode == 1
+
+
+@pytest.mark.long
+def test_a_repair_continues_after_a_restart_of_the_owner():
+    with Cluster(1, journals=True) as cluster:
+        programs, (n1,) = Programs(cluster), cluster.nodes
+        programs.add("shop", "FailoverThreshold=0", resources={"low": [], "top": ["Dependencies=low", "RetryPeriodOnFailure=never"]})
+        wait_for("the resource is not new", lambda: "Unproven" not in n1.json("db", "get", "resources/top"), 25)
+        os.kill(programs.find("top")[1], signal.SIGKILL)
+        wait_for("the group has failed", lambda: stored(n1, "shop", "Failed"))
+        assert "under repair" in n1.cli("resource", "online", "low").stdout
+        n1.power_loss()
+        n1.power_on()
+        cluster.wait_members([n1], 60)
+        programs.await_nodes(low="n1")
+        assert "under repair" in n1.cli("resource", "online", "low").stdout

@@ -207,6 +207,17 @@ void Planner::await_return(const std::string& group) {
       plan_.wait.excused.insert(name);
 }
 
+// A new resource with a mistake does not fail its group, so it must not fail a move either.
+void Planner::excuse_new_resources() {
+  Wait& wait = plan_.wait;
+  for (const auto& groups : {wait.objects, wait.others, {wait.object}})
+    for (const auto& group : groups)
+      for (const auto& name : group.empty() ? std::vector<std::string>() : tree_.resources_of(group))
+        if (failover::is_unproven(tree_, name) &&
+            effective_resource_state(tree_, context_.members, name) != ResourceState::online)
+          wait.excused.insert(name);
+}
+
 // Returns false if the group is noted already, or does not stop.
 bool Planner::note_stopped(const std::string& group, bool returns) {
   if (is_in(group, plan_.stopped) || is_in(group, plan_.wait.objects) ||

@@ -59,7 +59,9 @@ bool Planner::start_for_repair(const std::string& group, const std::vector<std::
   const auto facts = failover::read_group(tree_, group);
   if (!facts.failed || facts.stuck() || !failover::supervises_changes(tree_, facts.owner)) return false;
   const auto has_failed = [&](const std::string& name) {
-    return effective_resource_state(tree_, context_.members, name) == ResourceState::failed &&
+    // The states are lost when the owner restarts.
+    return (is_in(name, facts.failed_resources) ||
+            effective_resource_state(tree_, context_.members, name) == ResourceState::failed) &&
            !is_in(name, facts.repair);
   };
   if (std::ranges::any_of(resources, has_failed) ||

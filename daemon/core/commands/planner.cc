@@ -71,6 +71,7 @@ Result<CommandPlan> Planner::plan() {
   for (const auto& entry : verbs) {
     if (entry.verb != command_.verb()) continue;
     RETURN_IF_ERROR(plan_with_relations(entry.plan));
+    excuse_new_resources();
     if (!plan_.stopped.empty() && !is_repeated_)
       add_remark(fmt::format("this also stops the groups {}", quoted_list(plan_.stopped)));
     if (edit_.empty()) edit_ = Edit();  // An empty plan needs no preconditions.

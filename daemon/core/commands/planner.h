@@ -89,6 +89,7 @@ class Planner {
   void note_dependents(const std::string& group, bool returns);
   void note_move(const Situation& now, const std::string& group, NodeId to);
   void note_displaced(const Situation& now, const std::string& group, NodeId node);
+  void excuse_new_resources();
   void await_return(const std::string& group);
   bool note_stopped(const std::string& group, bool returns);
   std::vector<std::string> running_dependents(const std::string& group) const;

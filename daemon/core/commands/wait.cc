@@ -139,7 +139,7 @@ WaitResult group_runs(const Tree& tree, NodeSet members, const Wait& wait, const
   for (const auto& resource : failover::wanted_resources(tree, failover::read_group(tree, name))) {
     if (failover::is_missing_half(tree, resource) || wait.excused.contains(resource)) continue;
     auto verdict = resource_online(tree, members, resource);
-    if (verdict.kind == WaitResult::Kind::failed && !failover::is_unproven(tree, resource)) return verdict;
+    if (verdict.kind == WaitResult::Kind::failed) return verdict;
     if (verdict.kind == WaitResult::Kind::pending && out.kind == WaitResult::Kind::reached) out = verdict;
   }
   // A group that its relations keep offline did not run before the move either.

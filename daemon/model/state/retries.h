@@ -1,7 +1,8 @@
 // An outage lasts from the first failure of a group until the group has run for `outage_ends_after`. These
 // values of the group describe the outage, and end with it:
 //   - FailedResources: the resources of the last failure. They stay down while the group is Failed.
-//   - FailedEarlier: all resources that have failed, and have not run at a timed retry since.
+//   - FailedEarlier: all resources that have failed, except those that ran at a timed retry with no node left
+//   to try.
 //   - TriedOn: the nodes that were tried for these resources. A retry never moves the group to them.
 //   - RetryAwaits: the nodes that cause a retry as soon as they are available.
 //   - RetriedOn: the nodes to which a retry has moved the group since the last timed retry.

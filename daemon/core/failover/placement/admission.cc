@@ -170,11 +170,15 @@ Admission choose_node(const Situation& now, const Move& move, const GroupFacts& 
       return *refused;
 
   std::optional<Duration> ask_again_after;
-  const NodeSet failed_on = is_kind(move, {follower_room, separation})
+  // A follower must not undo the failover of its leader.
+  const bool undoes_failover = for_follower && move.kind != go_back &&
+                               recent_failovers(now.tree.key(group_path(moved.name)), now.wall_ms) != 0;
+  const NodeSet failed_on = undoes_failover || is_kind(move, {follower_room, separation})
                                 ? failover::recent_failures(now.tree, moved.name, now.wall_ms)
                                 : NodeSet();
   for (auto& node : question.nodes) {
-    if (!node.fitness.ok() || !is_kind(move, {retry, follower_room, separation, failback})) continue;
+    const bool is_optional = is_kind(move, {retry, follower_room, separation, failback});
+    if (!node.fitness.ok() || !(is_optional || failed_on.contains(node.id))) continue;
     Duration recheck = ask_again_after.value_or(failback_recheck_after);
     if (failed_on.contains(node.id))
       node.fitness = {Unfit::failed_before, {}};

@@ -34,12 +34,8 @@ PlacementSnapshot::PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t
     group.counts = key.number(group::PersistentState) != 0 && !key.get(group::Failed) &&
                    key.find(group::InstanceOf) == nullptr;
     group.classes = key.get(group::AntiAffinityClassNames);
-    if (!group.classes.empty()) {
-      const auto resources = tree.resources_of(name);
-      group.takes_room =
-          !failover::wanted_resources(tree, failover::read_group(tree, std::string(name))).empty() ||
-          !failover::is_stopped(tree, resources, members);
-    }
+    group.takes_room =
+        !group.classes.empty() && failover::excludes_classmates(tree, std::string(name), members);
     count(groups_.emplace_hint(groups_.end(), name, std::move(group))->second, 1);
   });
 }

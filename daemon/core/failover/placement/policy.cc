@@ -96,6 +96,14 @@ bool takes_room(const Tree& tree, const std::string& group, NodeSet members) {
                                                     : should_run(tree, group);
 }
 
+// An owner of an earlier release would retry a Failed group beside a group of its class.
+bool excludes_classmates(const Tree& tree, const std::string& group, NodeSet members) {
+  const GroupFacts facts = read_group(tree, group);
+  if (facts.failed && !facts.stuck() && tree.get("cluster", cluster::FunctionalLevel) >= level_of_unit_rules)
+    return is_running(tree, group, members);
+  return !wanted_resources(tree, facts).empty() || !is_stopped(tree, tree.resources_of(group), members);
+}
+
 // The owners of earlier releases do not write HasRun.
 bool has_run(const Tree& tree, const std::string& follower) {
   return tree.get(group_path(follower), group::HasRun) ||

@@ -28,6 +28,8 @@ bool should_run(const Tree& tree, const std::string& group);
 bool is_running(const Tree& tree, const std::string& group, NodeSet members);
 // True if the group should run, or has failed and keeps some resources running.
 bool takes_room(const Tree& tree, const std::string& group, NodeSet members);
+// Like takes_room(), for anti-affinity classes. A group also counts until it has stopped.
+bool excludes_classmates(const Tree& tree, const std::string& group, NodeSet members);
 // True if the follower has ever been online.
 bool has_run(const Tree& tree, const std::string& follower);
 // Returns a group on the same owner that `runs`, and beside which ClusterEnforcedAntiAffinity forbids a

@@ -142,6 +142,15 @@ std::string retry_ban(const Subject& s) {
   return next_pause(s) ? "" : "RetryPeriodOnFailure or RestartAction forbids it";
 }
 
+// Call this only when no node is left to try. A resource that fails again after a move would otherwise count
+// as a new failure, and move the group back.
+void forget_recovered_resources(Subject& s) {
+  auto earlier = s.key.get(group::FailedEarlier);
+  std::erase_if(earlier,
+                [&](const auto& name) { return resource_state(s.tree, name) == ResourceState::online; });
+  s.edit.set(s.path, group::FailedEarlier, earlier);
+}
+
 bool retry_in_place(Subject& s, const std::string& why) {
   s.drop({group::Failed, group::FailedSince});
   s.edit.set(s.path, group::Reason, "tried again" + why);
@@ -195,7 +204,10 @@ bool answer_failover_request(Subject& s) {
   const bool is_new = earlier.size() != known;
   if (is_new) s.drop({group::Retries, group::RetriedOn});
   const NodeSet here = NodeSet::of(s.group.owner), tried = is_new ? here : nodes_in(s, group::TriedOn) | here;
-  const Admission admission = s.admit(MoveKind::failure, s.key.get(group::Retries) == 0 ? here : tried);
+  Admission admission = s.admit(MoveKind::failure, s.key.get(group::Retries) == 0 ? here : tried);
+  // The earlier failure has used up the default failovers, and may forbid retries.
+  if (!admission && is_new && s.group.failed)
+    if (Admission other = s.admit(MoveKind::retry, here)) admission = std::move(other);
   const std::string cause = s.key.text(group::Reason, "a resource failed");
   s.rely_on(s.path, {group::FailoverRequested});
   s.edit.set(s.path, group::FailedResources, failed).set(s.path, group::FailedEarlier, earlier);
@@ -269,11 +281,9 @@ bool retry(Subject& s) {
     s.edit.set(s.path, group::Retries, s.key.get(group::Retries) + 1);
     set_nodes(s, group::RetryAwaits, node_ids(s.tree));
     s.drop({group::RetriedOn});
-    auto earlier = s.key.get(group::FailedEarlier);
-    std::erase_if(earlier,
-                  [&](const auto& name) { return resource_state(s.tree, name) == ResourceState::online; });
-    s.edit.set(s.path, group::FailedEarlier, earlier);
-    set_nodes(s, group::TriedOn, tried & costly_nodes(s));
+    const NodeSet still_tried = tried & costly_nodes(s);
+    set_nodes(s, group::TriedOn, still_tried);
+    if (!s.admit(MoveKind::retry, still_tried | here)) forget_recovered_resources(s);
     return retry_in_place(s, " after RetryPeriodOnFailure");
   }
   s.check_after(until_wall_time(since + pause_ms, s.now.wall_ms));

@@ -50,7 +50,8 @@ class Decisions : public ::testing::Test {
   Situation now() const { return Situation({tree, members, wall_ms}); }
   uint64_t value(const NumberField& field) const { return tree.get("groups/g", field); }
 
-  // Resource "g" fails wherever it starts. Returns the number of moves until the scheduler waits.
+  // The resource that `broken` names for the owner fails. Returns the number of moves until the scheduler
+  // waits.
   int play_failures() {
     const uint64_t first = value(group::Generation);
     for (int turn = 0; turn < 100; ++turn) {
@@ -59,7 +60,7 @@ class Decisions : public ::testing::Test {
         commit(Edit().set("groups/g", group::ReleasedGeneration, group.generation));
       } else {
         for (const auto& name : tree.resources_of("g"))
-          report(name, name == "g" ? ResourceState::failed : ResourceState::online);
+          report(name, name == broken(group.owner) ? ResourceState::failed : ResourceState::online);
         if (!group.failed) commit(Edit().set("groups/g", group::FailoverRequested, group.generation));
       }
       const Decision decision = decide(now(), "g");
@@ -73,6 +74,7 @@ class Decisions : public ::testing::Test {
     commit(Edit().set(node_path(NodeId{node}), node::Unreachable, is_ready ? Items() : Items{"g"}));
   }
 
+  std::function<std::string(NodeId)> broken = [](NodeId) { return "g"; };
   Tree tree;
   uint64_t sequence = 0;
   NodeSet members{0b111};
@@ -126,12 +128,50 @@ TEST_F(Decisions, AServiceThatWorksIsNotMovedInCircles) {
   EXPECT_EQ(value(group::Retries), 48U);
 }
 
+TEST_F(Decisions, ResourcesThatAreBrokenOnDifferentNodesComeToRest) {
+  add_resource("database", "g");
+  for (uint64_t pattern = 0; pattern < 8; ++pattern) {
+    broken = [=](NodeId node) { return (pattern >> (node.value - 1) & 1) != 0 ? "g" : "database"; };
+    int moves = 0;
+    for (int hour = 0; hour < 24; ++hour) {
+      wall_ms += 3'600'000;
+      moves += play_failures();
+    }
+    EXPECT_LE(moves, 5) << pattern;
+  }
+}
+
+TEST_F(Decisions, AFollowerDoesNotUndoTheFailoverOfItsLeader) {
+  members = NodeSet(0b011);
+  add("follower");
+  commit(Edit().set("groups/follower", group::SameNodeAs, "g").set("groups/follower", group::HasRun, true));
+  EXPECT_TRUE(admit(now(), {MoveKind::failure, "follower", NodeSet(0b001)}));
+  report("g", ResourceState::failed);
+  commit(Edit().set("groups/g", group::FailoverRequested, 1));
+  commit(decide(now(), "g").edit);
+  for (const char* name : {"groups/g", "groups/follower"})
+    commit(Edit().set(name, group::Owner, 2).unset(name, group::MoveTo));
+  for (const MoveKind kind : {MoveKind::failure, MoveKind::retry})
+    EXPECT_FALSE(admit(now(), {kind, "follower", NodeSet(0b010)}));
+}
+
+TEST_F(Decisions, AFailedGroupThatRunsNothingLeavesRoomForItsClass) {
+  members = NodeSet(0b001);
+  add("other");
+  commit(Edit().set("cluster", cluster::ClusterEnforcedAntiAffinity, 1).set("groups/other", group::Owner, 2));
+  for (const char* name : {"groups/g", "groups/other"})
+    commit(Edit().set(name, group::AntiAffinityClassNames, Items{"x"}));
+  EXPECT_FALSE(admit(now(), {MoveKind::takeover, "other"}));
+  play_failures();
+  EXPECT_TRUE(admit(now(), {MoveKind::takeover, "other"}));
+}
+
 TEST_F(Decisions, ANewFailureInAFailedGroupGetsItsOwnFailover) {
   add_resource("database", "g");
+  commit(Edit().set("resources/g", resource::RetryPeriodOnFailure, infinite));
   play_failures();
   report("database", ResourceState::failed);
   commit(Edit().set("groups/g", group::FailoverRequested, value(group::Generation)));
-  commit(decide(now(), "g").edit);
   EXPECT_FALSE(decide(now(), "g").destinations.empty());
 }
 
