@@ -55,6 +55,13 @@ Status remove_challengers(scsi::Lun& lun, ReservationKey marked, Duration limit,
 
 }  // namespace
 
+tl::unexpected<Error> refuse_shared_host_id(NodeId other, const std::string& host_id) {
+  return fail(ErrorCode::unsupported,
+              fmt::format("Cannot reserve the disk: this node has the same NVMe host id as node {}, {}",
+                          other.value, host_id),
+              0, disk::how_to_set_host_id);
+}
+
 ReservationKey key_of_host(const std::vector<scsi::FullStatusEntry>& hosts, const std::string& host_id) {
   const auto host = std::ranges::find(hosts, host_id, &scsi::FullStatusEntry::transport_id);
   return host == hosts.end() ? ReservationKey{} : host->key;
@@ -76,6 +83,10 @@ Result<std::unique_ptr<scsi::Lun>> HostFence::connect(const std::string& host_id
 
 bool HostFence::is_unfinished(ReservationKey key) {
   return writes_in_flight(key) == Writes::unknown || !victims_.of(key).empty();
+}
+
+void HostFence::forget(ReservationKey key) {
+  if (!victims_.of(key).empty()) victims_.clear();
 }
 
 Status HostFence::take(scsi::Lun& lun, const Order& order) {
@@ -102,11 +113,7 @@ Status HostFence::try_take(scsi::Lun& lun, const Order& order) {
     if (!is_self || proved_ != order.holder) RETURN_IF_ERROR(drain(lun, order, order.holder, order.holder));
     return finish(lun, order, order.holder);
   }
-  if (is_self && node != order.own.node())
-    return fail(ErrorCode::unsupported,
-                fmt::format("Cannot reserve the disk: this node has the same NVMe host id as node {}, {}",
-                            node.value, order.host_id),
-                0, disk::how_to_set_host_id);
+  if (is_self && node != order.own.node()) return refuse_shared_host_id(node, order.host_id);
 
   proved_ = {};
   if (order.is_holder_idle || writes_in_flight(order.holder) == Writes::none) {

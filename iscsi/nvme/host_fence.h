@@ -41,6 +41,8 @@ class HostFence {
 
   // True if `key` belongs to a takeover that has not proved the end of the earlier writes.
   bool is_unfinished(ReservationKey key);
+  // Call this when an administrator has confirmed that `key` has no earlier write to wait for.
+  void forget(ReservationKey key);
 
  private:
   using Hosts = std::vector<scsi::FullStatusEntry>;
@@ -64,6 +66,9 @@ class HostFence {
 
 // Records that the stopped owner of a data disk has no write in flight, which the caller must have proved.
 Status mark_drained(scsi::Lun& lun, ReservationKey own, Duration limit);
+
+// The error for a holder that has this node's host id, but the key of another node.
+tl::unexpected<Error> refuse_shared_host_id(NodeId other, const std::string& host_id);
 
 // Returns no key if the host is not registered.
 ReservationKey key_of_host(const std::vector<scsi::FullStatusEntry>& hosts, const std::string& host_id);

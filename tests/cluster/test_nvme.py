@@ -5,8 +5,10 @@ import subprocess
 import threading
 
 import pytest
-from hfcluster import wait_for
+from hfcluster import BUILD, wait_for
 from nvme_nodes import DATA, QUORUM, TWO_PORTALS, NvmeCluster, host_id
+from nvme_target import Reservation
+from test_released import released  # noqa: F401
 
 LOG_AT = (64 << 10) + (20 << 20)
 CANNOT_FENCE = {"no abort": ({"has_abort": False}, "has no Preempt and Abort"),
@@ -287,3 +289,71 @@ def test_a_failed_report_after_a_takeover_needs_no_confirmation():
         c.nodes[0].power_loss()
         wait_for("the disk starts", lambda: c.group_online("db", c.nodes[1]) == "n2", 40)
         assert c.nvme.reports_until_failure <= 0 and not c.nvme.fails_after_preempt
+
+
+@pytest.mark.long
+def test_a_rebuild_needs_confirmation_after_lost_reservations():
+    with NvmeCluster(1) as c:
+        node = c.nodes[0]
+        node.stop()
+        c.nvme.reservations[1, 0] = Reservation()
+        assert "holdfast disk reserve" in node.as_root("quorum", "rebuild").stderr
+        forced = node.as_root("quorum", "rebuild", "--force")
+        assert forced.returncode == 0 and "may be pending" in forced.stderr
+
+
+@pytest.mark.long
+def test_a_rebuild_with_a_fixed_host_id_needs_confirmation_after_its_own_lost_write():
+    with NvmeCluster(1, known_hosts=(host_id(1),)) as c:
+        node = c.nodes[0]
+        node.stop()
+        c.nvme.stall_next_write(1)
+        assert node.as_root("quorum", "rebuild").returncode != 0
+        assert "holdfast disk reserve" in node.as_root("quorum", "rebuild").stderr
+
+
+@pytest.mark.long
+def test_a_clone_with_a_fixed_host_id_does_not_take_the_quorum_from_its_original():
+    with NvmeCluster(3, known_hosts=(host_id(1), host_id(2), host_id(3))) as c:
+        first, original, clone = c.nodes
+        clone.stop()
+        clone.set_controller(0, hostid=original.host)
+        clone.exec("ln", "-sfn", original.host, "/dev/nvme-host")
+        clone.start()
+        c.wait_members(c.nodes)
+        first.cli("quorum", "move", "n2")
+        first.stop()
+        c.wait_members([original, clone])
+        before = superblock(c)
+        original.power_loss()
+        wait_for("the cause is named", lambda: "host id" in clone.cli("cluster", "status", check=False).stdout, 60)
+        assert superblock(c) == before
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("released", ["0.3.0-412fa23"], indirect=True)
+def test_disk_reserve_helps_before_cluster_upgrade(released):  # noqa: F811
+    with NvmeCluster(2, builds={1: released, 2: released}) as c:
+        new = c.nodes[1]
+        for node in reversed(c.nodes):
+            node.stop()
+        vars(c.choices).update(known_hosts=(host_id(1), host_id(2)), abort_limit_s=0.5)
+        for node in c.nodes:
+            node.build = BUILD
+            node.localise()
+            node.start()
+            wait_for("the node joins", node.is_member, 30)
+        c.wait_members(c.nodes)
+        fail_during_a_log_write(c)
+        wait_for("the remedy is named", lambda: "holdfast disk reserve" in new.log.read_text(), 60)
+        c.nvme.finish_write()
+        assert new.as_root("disk", "reserve", QUORUM).returncode == 0
+        c.wait_members([new], 60)
+
+
+@pytest.mark.long
+def test_create_names_a_portal_that_it_could_not_compare():
+    with NvmeCluster(1, quorum="", portals=TWO_PORTALS) as c:
+        c.nodes[0].set_controller(1, state="connecting")
+        created = c.nodes[0].create()
+        assert created.returncode == 0 and TWO_PORTALS[1] in created.stderr

@@ -32,6 +32,16 @@ Status QuorumFence::register_ignore(scsi::Lun& lun, const core::LunOp& op) {
   if (host_id_.empty()) return lun.register_ignore(op.own, op.deadline);
   HOLDFAST_TRY(const auto hosts, lun.read_full_status(op.deadline));
   const ReservationKey present = nvme::key_of_host(hosts, host_id_);
+  if (const auto holder = std::ranges::find(hosts, true, &scsi::FullStatusEntry::holder);
+      holder != hosts.end()) {
+    const NodeId node = nvme::owner_key(holder->key).node();
+    // An idle key follows `disk reserve`. Without the mark, the next takeover can have the same key as the
+    // last.
+    if (holder->key.counter() == 0)
+      fence_.forget(op.own);
+    else if (holder->transport_id == host_id_ && node != op.own.node() && !fence_.is_unfinished(present))
+      return block(lun, holder->key, nvme::refuse_shared_host_id(node, host_id_).value());
+  }
   return fence_.is_unfinished(present) ? Status{} : lun.register_key(present, op.own, op.deadline);
 }
 
@@ -54,12 +64,15 @@ Status QuorumFence::preempt(scsi::Lun& lun, const core::LunOp& op) {
                                    .command_limit = op.deadline,
                                    .is_holder_idle = holder->key.counter() == 0,
                                    .may_mark = op.may_mark});
-  if (!taken && taken.error().code == ErrorCode::unsupported && !is_finished) {
-    blocking_key_ = holder->key;
-    blocking_reason_ = taken.error().text();
-    lun.close();
-  }
-  return taken;
+  if (taken || taken.error().code != ErrorCode::unsupported || is_finished) return taken;
+  return block(lun, holder->key, taken.error());
+}
+
+Status QuorumFence::block(scsi::Lun& lun, ReservationKey holder, const Error& cause) {
+  blocking_key_ = holder;
+  blocking_reason_ = cause.text();
+  lun.close();
+  return fail(cause);
 }
 
 }  // namespace holdfast

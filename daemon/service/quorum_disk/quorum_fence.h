@@ -24,6 +24,8 @@ class QuorumFence {
   ReservationKey without_mark(ReservationKey key) const;
 
  private:
+  Status block(scsi::Lun& lun, ReservationKey holder, const Error& cause);
+
   nvme::HostFence fence_;
   std::string host_id_;  // of the session; empty on SCSI
   ReservationKey blocking_key_;

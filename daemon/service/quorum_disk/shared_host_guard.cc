@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "iscsi/nvme/keys.h"
 #include "model/lun/layout.h"
 
 namespace holdfast {
@@ -27,10 +28,13 @@ Status SharedHostGuard::admit(scsi::Lun& lun, const scsi::Capabilities& can, Dur
     if (!head.valid || !head.superblock.orderly_shutdown() || head.superblock.epoch() != key.counter())
       return fail(
           ErrorCode::unreachable,
-          "an earlier write of this node to the NVMe quorum disk may be pending, and only another node "
-          "can end it",
+          fmt::format(
+              "node {} has reserved the NVMe quorum disk with the host id of this node. Its write may be "
+              "pending, and only another node can end it",
+              nvme::owner_key(key).node().value),
           0,
-          "Start another node. If there is none, wait until no write is pending on the array, and run: "
+          "If two nodes share the host id, change it. Otherwise start another node. If there is none, wait "
+          "until no write is pending on the array, and run: "
           "holdfast disk reserve DEVICE");
   }
   may_have_writes_ = false;

@@ -1,5 +1,6 @@
 #include "storage/quorum/nvme_quorum.h"
 
+#include "base/text/shell_word.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_name.h"
 #include "iscsi/block/nvme_controllers.h"
@@ -42,13 +43,10 @@ Status check_commands(const std::string& device, uint16_t tag) {
                             scsi::ReservationType::write_exclusive, nvme_check_limit);
 }
 
-// Nothing is written under an idle key, or after the mark of an orderly shutdown.
-Result<bool> is_idle_quorum_key(scsi::Lun& lun, ReservationKey key) {
-  if (key.counter() == 0) return true;
+Result<core::HeadView> read_superblocks(scsi::Lun& lun) {
   std::string bytes(core::head_bytes, '\0');
   RETURN_IF_ERROR(lun.read(0, bytes.data(), bytes.size(), nvme_check_limit));
-  const core::HeadView head = core::decode_superblocks(bytes);
-  return head.valid && head.superblock.orderly_shutdown() && head.superblock.epoch() == key.counter();
+  return core::decode_superblocks(bytes);
 }
 
 }  // namespace
@@ -77,13 +75,23 @@ Status end_nvme_writes(scsi::Lun& lun, const std::string& device, nvme::HostFenc
   HOLDFAST_TRY(const auto can, lun.capabilities(nvme_check_limit));
   HOLDFAST_TRY(const auto hosts, lun.read_full_status(nvme_check_limit));
   const auto holder = std::ranges::find(hosts, true, &scsi::FullStatusEntry::holder);
-  if (holder == hosts.end()) return {};
-  HOLDFAST_TRY(const bool is_idle, is_idle_quorum_key(lun, holder->key));
+  HOLDFAST_TRY(const core::HeadView head, read_superblocks(lun));
+  if (holder == hosts.end()) {
+    if (!head.valid || cluster_tag(head.superblock.cluster_id()) != idle_key.tag()) return {};
+    return fail(ErrorCode::unsupported,
+                "the disk has lost its reservation, so writes of the last owner may be pending", 0,
+                fmt::format("When no write is pending on the array, run: holdfast disk reserve {}",
+                            shell_word(device)));
+  }
+  // Nothing is written under an idle key, or after the mark of an orderly shutdown.
+  const uint64_t counter = holder->key.counter();
+  const bool is_idle = counter == 0 || (head.valid && head.superblock.orderly_shutdown() &&
+                                        head.superblock.epoch() == counter);
   // This host may have had another node id in an earlier cluster.
   const bool is_self = holder->transport_id == can.nvme.host_id;
   const NodeId node = is_self ? nvme::owner_key(holder->key).node() : idle_key.node();
   // Others would trust the idle key of an unfinished takeover.
-  const auto own = ReservationKey::make(idle_key.tag(), holder->key.counter() + 1, node);
+  const auto own = ReservationKey::make(idle_key.tag(), counter + 1, node);
   Status taken = fence.take(lun, {.host_id = can.nvme.host_id,
                                   .holder = holder->key,
                                   .own = own,
@@ -94,6 +102,24 @@ Status end_nvme_writes(scsi::Lun& lun, const std::string& device, nvme::HostFenc
   if (taken.error().uncertain())
     taken.error().hint = "When no write is pending on the array, repeat the command";
   return taken;
+}
+
+Status write_under_own_key(scsi::Lun& lun, ReservationKey idle_key, uint64_t epoch,
+                           const std::function<Status()>& write) {
+  HOLDFAST_TRY(const auto can, lun.capabilities(nvme_check_limit));
+  if (!can.is_nvme()) return write();
+  // No orderly shutdown, old or new, may vouch for this key.
+  HOLDFAST_TRY(const core::HeadView head, read_superblocks(lun));
+  const auto own =
+      ReservationKey::make(idle_key.tag(), std::max(epoch, head.superblock.epoch()) + 1, idle_key.node());
+  RETURN_IF_ERROR(lun.register_key(idle_key, own, nvme_check_limit));
+  RETURN_IF_ERROR(write());
+  return lun.register_key(own, idle_key, nvme_check_limit);
+}
+
+std::string unconnected_nvme_portal(const std::string& device) {
+  const auto disks = nvme_disks_of(device);
+  return disks.empty() ? "" : nvme::unconnected_portal(disks.front());
 }
 
 Status check_new_nvme_quorum(const std::string& device, uint16_t tag) {

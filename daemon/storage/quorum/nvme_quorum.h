@@ -21,6 +21,14 @@ Status check_nvme_open_time(scsi::Lun& lun, const std::string& device);
 Status end_nvme_writes(scsi::Lun& lun, const std::string& device, nvme::HostFence& fence,
                        ReservationKey idle_key, uint64_t level);
 
+// Runs `write`, which writes a quorum with `epoch`. An idle key promises that no write is in flight, so on
+// NVMe another key replaces `idle_key` until `write` has succeeded.
+Status write_under_own_key(scsi::Lun& lun, ReservationKey idle_key, uint64_t epoch,
+                           const std::function<Status()>& write);
+
+// Returns the address of a portal that no test can reach now, or an empty string.
+std::string unconnected_nvme_portal(const std::string& device);
+
 // For the next quorum of a running cluster: compares the portals, and runs check_nvme_quorum() on a blank
 // device that is unreserved or has an idle key. The quorum owner decides about any other device.
 Status check_new_nvme_quorum(const std::string& device, uint16_t tag);

@@ -99,9 +99,14 @@ Status prepare_reservation(scsi::Lun& lun, const NodeConfig& config, const scsi:
   return lun.preempt(key, now.key, type, true, deadline);
 }
 
-Status check_paths(const NodeConfig& config) {
+Status check_paths(const NodeConfig& config, const std::function<void(const std::string&)>& warn) {
   constexpr uint32_t session = 0x4d04;
   if (config.quorum.kind == "local") return {};
+  if (const std::string portal = unconnected_nvme_portal(config.quorum.device); !portal.empty())
+    warn(fmt::format(
+        "Cannot test whether portal {} shares the reservations of the quorum: it is not connected. "
+        "When it is, run: holdfast quorum status",
+        portal));
   HOLDFAST_TRY(const auto all,
                open_all_paths(config.quorum.device, config.quorum.initiator_name, session, deadline));
   return scsi::check_shared_reservations(all.paths, idle_key(config), deadline);
@@ -255,7 +260,7 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
     // take_device() refuses a LUN that is reserved without --force, or that has no reservations.
     const auto held = lun.read_reservation(deadline);
     if (!held || (held->held() && !options.force)) return {};
-    RETURN_IF_ERROR(as_format_error(config, check_paths(config)));
+    RETURN_IF_ERROR(as_format_error(config, check_paths(config, options.warn)));
     const std::string& device = config.quorum.device;
     nvme::HostFence fence(device, nvme::connector(device, deadline), {}, "disk release --force");
     return as_format_error(config,
@@ -270,8 +275,10 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
   checkpoint.set_sequence(1);
   checkpoint.set_last_epoch(1);
   *checkpoint.mutable_tree() = tree.to_proto();
-  return write_quorum(*lun, new_superblock(*lun), std::move(checkpoint), 1,
-                      shown_device(config.quorum.device));
+  return write_under_own_key(*lun, idle_key(config), 1, [&] {
+    return write_quorum(*lun, new_superblock(*lun), std::move(checkpoint), 1,
+                        shown_device(config.quorum.device));
+  });
 }
 
 Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const disk::Backup& source,
@@ -311,7 +318,7 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
       warn(fmt::format("{}. Continuing because of --force", checked.error().message));
       return Status{};
     };
-    RETURN_IF_ERROR(unless_forced(check_paths(config)));
+    RETURN_IF_ERROR(unless_forced(check_paths(config, warn)));
     // With the records of holdfastd, either program can finish a takeover that the other has begun.
     const std::string& device = config.quorum.device;
     nvme::HostFence fence(device, nvme::connector(device, deadline),
@@ -346,8 +353,10 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
            Sequence{state.sequence()}, &tree, &gone))
     pieces.push_back({version.place.offset_bytes, content(resource, version)->data()});
   *state.mutable_tree() = tree.to_proto();
-  RETURN_IF_ERROR(
-      write_quorum(*lun, superblock, std::move(state), epoch, shown_device(config.quorum.device), pieces));
+  RETURN_IF_ERROR(write_under_own_key(*lun, idle_key(config), epoch, [&] {
+    return write_quorum(*lun, superblock, std::move(state), epoch, shown_device(config.quorum.device),
+                        pieces);
+  }));
   return gone;
 }
 

@@ -20,7 +20,8 @@ struct FormatOptions {
   std::vector<std::string> node_addresses;  // "network=address"
   std::string fingerprint;                  // of its certificate
   uint16_t port = 0;
-  std::string time_zone;  // POSIX rule; empty: UTC
+  std::string time_zone;                                              // POSIX rule; empty: UTC
+  std::function<void(const std::string&)> warn = [](const auto&) {};  // about a test that could not run
 };
 
 // Writes superblock, first checkpoint and an empty log. foreign: the LUN holds something else (the message

@@ -72,6 +72,7 @@ Status build(Context& context, const CreateOptions& o, const NodeConfig& c, cons
                   authority.private_key_pem, pki::make_box_key()};
   FormatOptions format;
   format.force = o.force;
+  format.warn = [&](const std::string& text) { context.err << "holdfast: " << text << "\n"; };
   format.cluster_id = c.cluster_id;
   format.cluster_name = c.cluster_name;
   format.node_name = c.node_name;
