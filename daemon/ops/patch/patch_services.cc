@@ -1,5 +1,7 @@
 #include "ops/patch/patch_services.h"
 
+#include <fmt/format.h>
+
 #include <set>
 
 #include "model/codes/released_text.h"
