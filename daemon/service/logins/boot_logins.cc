@@ -10,11 +10,15 @@ namespace {
 // Exit codes of iscsiadm(8).
 constexpr int iscsi_session_exists = 15, iscsi_no_records = 21;
 
-std::string failure_of(const std::string& program, const ProgramOutcome& outcome) {
+std::string first_lines(const ProgramOutcome& outcome) {
   std::string text;
   for (const auto& line : split(outcome.output, '\n'))
     if (!trim(line).empty()) append_item(text, "; ", trim(line));
-  return with_reason(fmt::format("{} exited with {}", program, outcome.exit_code), to_utf8(text, 400));
+  return to_utf8(text, 400);
+}
+
+std::string failure_of(const std::string& program, const ProgramOutcome& outcome) {
+  return with_reason(fmt::format("{} exited with {}", program, outcome.exit_code), first_lines(outcome));
 }
 
 BootLogin iscsi_login(std::map<std::string, std::string>& record) {
@@ -58,6 +62,9 @@ Result<std::vector<BootLogin>> nvme_boot_logins(const ProgramRunner& run) {
 Status log_in(const BootLogin& login, const ProgramRunner& run) {
   const std::string& program = login.command.front();
   HOLDFAST_TRY(const auto outcome, run(login.command));
+  // `nvme connect-all` exits with 0 even if it reaches no target.
+  if (outcome.exit_code == 0 && program == "nvme" && outcome.output.find("Failed to") != std::string::npos)
+    return fail(ErrorCode::io, first_lines(outcome));
   if (outcome.exit_code == 0 || (program == "iscsiadm" && outcome.exit_code == iscsi_session_exists))
     return {};
   return fail(ErrorCode::io, failure_of(program, outcome));

@@ -43,6 +43,13 @@ TEST(BootLogins, AMachineMayHaveNone) {
   EXPECT_EQ(nvme_boot_logins(answering(ProgramOutcome{0, "enabled"}))->size(), 1U);
 }
 
+TEST(BootLogins, NvmeReportsAFailureOnlyInItsOutput) {
+  const BootLogin login{"NVMe", {"nvme", "connect-all"}};
+  EXPECT_TRUE(log_in(login, answering(ProgramOutcome{0, ""})));
+  EXPECT_FALSE(log_in(
+      login, answering(ProgramOutcome{0, "Failed to write to /dev/nvme-fabrics: Connection refused"})));
+}
+
 TEST(BootLogins, AreNotForATest) {
   EXPECT_FALSE(is_started_by_boot());
 }
