@@ -59,7 +59,9 @@ tl::unexpected<Error> refuse_shared_host_id(NodeId other, const std::string& hos
   return fail(ErrorCode::unsupported,
               fmt::format("Cannot reserve the disk: this node has the same NVMe host id as node {}, {}",
                           other.value, host_id),
-              0, disk::how_to_set_host_id);
+              0,
+              fmt::format("{}. If this node has replaced that node, run: holdfast disk reserve DEVICE",
+                          disk::how_to_set_host_id));
 }
 
 ReservationKey key_of_host(const std::vector<scsi::FullStatusEntry>& hosts, const std::string& host_id) {
@@ -103,6 +105,10 @@ Status HostFence::try_take(scsi::Lun& lun, const Order& order) {
   const bool is_self = holder == order.host_id;
   const NodeId node = owner_key(order.holder).node();
   if (is_unfinished(order.holder)) {
+    if (order.holder.counter() == 0)
+      return fail(ErrorCode::unsupported,
+                  "Cannot reserve the disk: a write of an interrupted test may be pending", 0,
+                  how_to_confirm());
     if (victims_.of(order.holder).empty())
       return fail(
           ErrorCode::unsupported,

@@ -26,6 +26,15 @@ constexpr ReservationKey with_writes(ReservationKey key, Writes writes) {
           static_cast<uint64_t>(writes) * nodes_max};
 }
 
+// A test holds the namespace with such a key while its write may be in flight. No node can replace the key.
+constexpr ReservationKey key_of_test_write(uint16_t tag, uint64_t number = 0) {
+  return with_writes(ReservationKey::make(tag, 0, NodeId{nodes_max - number}), Writes::unknown);
+}
+
+constexpr const char* how_to_end_test_write =
+    "The disk stays reserved. When no write is pending on the array, run: holdfast disk release --force "
+    "DEVICE";
+
 // Returns the key without the record.
 constexpr ReservationKey owner_key(ReservationKey key) {
   return with_writes(key, Writes::of_holder);

@@ -3,6 +3,7 @@
 #include <future>
 
 #include "iscsi/block/signatures.h"
+#include "iscsi/nvme/keys.h"
 #include "iscsi/nvme/nvme_lun.h"
 #include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/scsi/clear_all.h"
@@ -35,17 +36,36 @@ class TakeoverCheck {
     HOLDFAST_TRY(second_, connect_as(paths, "", limit_));
     RETURN_IF_ERROR(connect_victim(paths));
     HOLDFAST_TRY(const auto before, victim_->read_reservation(limit_));
-    const Result<bool> checked = take_and_change_key(before).and_then([&] { return preempt_during_write(); });
-    if (before.held()) return checked;
+    Result<bool> checked = take_and_change_key(before).and_then([&] { return preempt_during_write(); });
+    if (has_unanswered_write_) {
+      Error error =
+          checked ? Error{ErrorCode::timeout, 0, "a write of the test has no answer", ""} : checked.error();
+      error.hint = how_to_end_test_write;
+      return fail(std::move(error));
+    }
     const Status cleared = connect_as(paths, "", limit_).and_then([&](const auto& lun) {
-      return scsi::clear_all(*lun, limit_);
+      return before.held() ? leave_idle(*lun) : scsi::clear_all(*lun, limit_);
     });
     return checked && !cleared ? fail(cleared.error()) : checked;
   }
 
  private:
-  ReservationKey key(uint64_t number) const { return ReservationKey::make(tag_, 0, NodeId{0xf0 + number}); }
-  Status rewrite(Lun& lun) { return lun.write(checked_block_at, block_.data(), block_.size(), limit_); }
+  // The keys 1 and 2 write.
+  ReservationKey key(uint64_t number) const {
+    return number == 0 ? ReservationKey::make(tag_, 0, NodeId{0xf0}) : key_of_test_write(tag_, number);
+  }
+  Status rewrite(Lun& lun) {
+    Status written = lun.write(checked_block_at, block_.data(), block_.size(), limit_);
+    if (!written && written.error().uncertain()) has_unanswered_write_ = true;
+    return written;
+  }
+
+  Status leave_idle(Lun& lun) const {
+    HOLDFAST_TRY(const auto now, lun.read_reservation(limit_));
+    if (now.key != key(1) && now.key != key(2)) return {};
+    RETURN_IF_ERROR(lun.register_key({}, key(0), limit_));
+    return lun.preempt(key(0), now.key, exclusive, true, limit_);
+  }
 
   Status connect_victim(const std::vector<scsi::Attachment>& paths) {
     const auto withhold = [this] {
@@ -89,6 +109,7 @@ class TakeoverCheck {
     send_data_.set_value();
     const bool written = write.get().has_value();
     RETURN_IF_ERROR(preempt.get());
+    has_unanswered_write_ = false;  // A target may close the connection of the victim.
     if (written && was_early) return misbehaves("a write of the old holder completes after the takeover");
     if (rewrite(*victim_)) return misbehaves("a preempted host can write");
     RETURN_IF_ERROR(rewrite(*second_));
@@ -98,6 +119,7 @@ class TakeoverCheck {
   const uint16_t tag_;
   const Duration limit_;
   std::string block_ = std::string(checked_block_bytes, '\0');
+  bool has_unanswered_write_ = false;
   std::once_flag asked_once_;
   std::promise<void> asked_for_data_, send_data_;
   const std::shared_future<void> may_send_data_ = send_data_.get_future();

@@ -13,7 +13,8 @@ namespace holdfast::nvme {
 //
 // The caller must have verified that no host uses the namespace. The test rewrites one block with its own
 // content. An unreserved namespace is left without keys, and a reserved one is left reserved by an idle key
-// with `tag`. `limit` applies to each command. Errors: unsupported names the behaviour that is wrong.
+// with `tag`. After a write without an answer, a marked key keeps the namespace. `limit` applies to each
+// command. Errors: unsupported names the behaviour that is wrong.
 Result<bool> check_takeover(const std::vector<scsi::Attachment>& paths, uint16_t tag, Duration limit);
 
 }  // namespace holdfast::nvme

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "iscsi/block/signatures.h"
+#include "iscsi/nvme/keys.h"
 #include "iscsi/scsi/reset.h"
 
 namespace holdfast::scsi {
@@ -131,7 +132,15 @@ class PathTest {
     if (std::ranges::any_of(block, [](uint8_t byte) { return byte != 0; }))
       return fail(ErrorCode::foreign, "another host has written to the disk during the test", 0,
                   "Repeat the test on a LUN that no host uses");
-    return lun_.write(test_block_at, block.data(), block.size(), limit_);
+    if (!can_.is_nvme()) return lun_.write(test_block_at, block.data(), block.size(), limit_);
+    const ReservationKey writing = nvme::key_of_test_write(second_.tag());
+    RETURN_IF_ERROR(lun_.register_key(second_, writing, limit_));
+    Status written = lun_.write(test_block_at, block.data(), block.size(), limit_);
+    if (!written && written.error().uncertain())
+      written.error().hint = nvme::how_to_end_test_write;
+    else
+      RETURN_IF_ERROR(lun_.register_key(writing, second_, limit_));
+    return written;
   }
 
   // Removes only the keys of this test, also those of a session that broke.

@@ -357,3 +357,35 @@ def test_create_names_a_portal_that_it_could_not_compare():
         c.nodes[0].set_controller(1, state="connecting")
         created = c.nodes[0].create()
         assert created.returncode == 0 and TWO_PORTALS[1] in created.stderr
+
+
+@pytest.mark.long
+def test_a_lost_write_of_the_probe_keeps_the_disk_reserved():
+    with NvmeCluster(1, quorum="iscsi") as c:
+        c.nvme.stall_next_write(2)
+        assert "disk release --force" in c.nodes[0].holdfast("disk", "probe", "--exercise", "--yes", DATA).stdout
+        assert c.start_disk().returncode != 0
+
+
+@pytest.mark.long
+def test_a_lost_write_of_the_takeover_check_keeps_the_quorum_reserved():
+    with NvmeCluster(1, quorum="") as c:
+        c.nvme.stall_next_write(1)
+        assert "disk release --force" in c.nodes[0].create().stderr
+        assert "interrupted test" in c.nodes[0].create(QUORUM, "--force", "--yes").stderr
+
+
+@pytest.mark.long
+def test_a_single_node_with_a_fixed_host_id_replaces_its_quorum():
+    with NvmeCluster(1, quorum="iscsi", known_hosts=(host_id(1),)) as c:
+        node = c.nodes[0]
+        assert node.as_root("disk", "reserve", "--quorum", QUORUM).returncode == 0
+        assert node.as_root("quorum", "replace", QUORUM).returncode == 0
+        wait_for("updates work", lambda: node.cli("db", "set", "apps/shop", "Value=1", check=False).returncode == 0)
+
+
+@pytest.mark.long
+def test_a_namespace_that_was_reserved_for_a_quorum_becomes_a_data_disk():
+    with NvmeCluster(1, quorum="iscsi", known_hosts=(host_id(1),)) as c:
+        assert c.nodes[0].as_root("disk", "reserve", "--quorum", DATA).returncode == 0
+        assert c.start_disk().returncode == 0

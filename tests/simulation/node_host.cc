@@ -91,8 +91,9 @@ Status NodeHost::start_incarnation(FailedStopsByDirectory left) {
   deadline_ = scheduled_ = Instant::infinite();
   incarnation_ = machine_.random.next() | 1;
   program_ = std::make_unique<Process>(time_, machine_);
-  disk_ = attach(1);
-  successor_disk_ = attach(2);
+  const auto pending = std::make_shared<PendingWrites>();
+  disk_ = attach(1, pending);
+  successor_disk_ = attach(2, pending);
   auto adopted = monitors_.find_adoptable_monitors();
   if (!adopted.empty())
     grant_ = monitors_.grant_of_survivors();
@@ -135,7 +136,7 @@ std::unique_ptr<scsi::Lun> NodeHost::make_lun(const std::string& device, uint32_
   return std::make_unique<scsi::PathsLun>(find, make);
 }
 
-NodeHost::Disk NodeHost::attach(uint32_t session) {
+NodeHost::Disk NodeHost::attach(uint32_t session, const std::shared_ptr<PendingWrites>& pending) {
   return {program_->make_executor(),
           std::make_shared<LunExecutor>(
               session == 1 ? make_lun(supervisor_->config().quorum.device, session) : nullptr,
@@ -145,7 +146,8 @@ NodeHost::Disk NodeHost::attach(uint32_t session) {
               [this, first = supervisor_->config().quorum.device](const std::string& device) {
                 const std::string& disk = device.empty() ? first : device;
                 return make_host_fence(*program_, quorum_(disk), disk, quorum_paths_);
-              })};
+              },
+              pending)};
 }
 
 void NodeHost::destroy_incarnation() {

@@ -163,7 +163,7 @@ class NodeHost final : public Endpoint,
   void wait_for_watchdog();
   void reset_machine();
   void wake();
-  Disk attach(uint32_t session);
+  Disk attach(uint32_t session, const std::shared_ptr<PendingWrites>& pending);
   std::unique_ptr<scsi::Lun> make_lun(const std::string& device, uint32_t session);
   bool asleep() const;
 

@@ -153,6 +153,8 @@ Status confirm_nvme_disk(scsi::Lun& lun, const Claim& claim, ReservationKey prev
   RETURN_IF_ERROR(verify(lun, claim.own, ReservationType::write_exclusive, claim.command_limit));
   if (tested) return {};
   const bool is_flaw = tested.error().code == ErrorCode::unsupported;
+  // Later starts only warn, so a new disk must not start before the test has a result.
+  if (claim.is_first_use && !is_flaw && tested.error().code != ErrorCode::unreachable) return tested;
   // `disk reserve` gives a new disk a key without a generation.
   if (is_flaw && previous.counter() == 0 && claim.is_first_use) {
     RETURN_IF_ERROR(lun.register_key(claim.own, {}, claim.command_limit));
@@ -174,7 +176,8 @@ Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabili
   if (now.held() && can.is_nvme()) {
     if (const auto previous = *claim.nvme_taken_from; previous && now.key == claim.own)
       return confirm_nvme_disk(lun, claim, *previous, warning);
-    RETURN_IF_ERROR(claim.nvme_fence->take(lun, {can.nvme.host_id, now.key, claim.own, limit}));
+    RETURN_IF_ERROR(
+        claim.nvme_fence->take(lun, {can.nvme.host_id, now.key, claim.own, limit, now.key.counter() == 0}));
     return confirm_nvme_disk(lun, claim, now.key, warning);
   }
   HOLDFAST_TRY(const bool only_reset, now.held() ? Result<bool>(false) : check_may_reserve(lun, claim, can));

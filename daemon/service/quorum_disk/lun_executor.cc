@@ -119,7 +119,7 @@ LunResult LunExecutor::run(const LunOp& op, const scsi::KeepWaitingForReset& kee
       lun_ = std::move(*other);
       device_ = op.device;
       fence_ = new_fence();
-      guard_ = {};
+      guard_ = SharedHostGuard(pending_->of(device_));
       read_only_until_ = {};
     } else {
       status = fail(other.error());

@@ -20,11 +20,14 @@ class LunExecutor {
   // Returns the fence for a device. An empty device is the one of the first `lun`.
   using MakeFence = std::function<nvme::HostFence(const std::string& device)>;
   // `lun` may be null until then. Without `make_fence`, an NVMe quorum has no second host id and no records.
-  LunExecutor(std::unique_ptr<scsi::Lun> lun, Find find, MakeFence make_fence = {})
+  LunExecutor(std::unique_ptr<scsi::Lun> lun, Find find, MakeFence make_fence = {},
+              std::shared_ptr<PendingWrites> pending = std::make_shared<PendingWrites>())
       : lun_(std::move(lun)),
         find_(std::move(find)),
         make_fence_(std::move(make_fence)),
-        fence_(new_fence()) {}
+        pending_(std::move(pending)),
+        fence_(new_fence()),
+        guard_(pending_->of(device_)) {}
 
   core::LunResult run(const core::LunOp& op, const scsi::KeepWaitingForReset& keep_waiting = {});
   void close() {
@@ -41,6 +44,7 @@ class LunExecutor {
   std::string device_;
   const Find find_;
   const MakeFence make_fence_;
+  const std::shared_ptr<PendingWrites> pending_;
   QuorumFence fence_;      // of `lun_`
   SharedHostGuard guard_;  // of `lun_`
   bool is_linux_target_ = false;

@@ -13,8 +13,10 @@ struct QuorumDisk::State {
 };
 
 QuorumDisk::QuorumDisk(std::unique_ptr<scsi::Lun> lun, std::function<void(core::LunResult)> completed,
-                       LunExecutor::Find find, LunExecutor::MakeFence make_fence)
-    : state_(new State{{std::move(lun), std::move(find), std::move(make_fence)}, std::move(completed)}) {
+                       LunExecutor::Find find, LunExecutor::MakeFence make_fence,
+                       std::shared_ptr<PendingWrites> pending)
+    : state_(new State{{std::move(lun), std::move(find), std::move(make_fence), std::move(pending)},
+                       std::move(completed)}) {
   inherit_priority(state_->mutex);
 }
 

@@ -17,7 +17,8 @@ class QuorumDisk {
  public:
   // Both functions are called from the disk's thread.
   QuorumDisk(std::unique_ptr<scsi::Lun> lun, std::function<void(core::LunResult)> completed,
-             LunExecutor::Find find = {}, LunExecutor::MakeFence make_fence = {});
+             LunExecutor::Find find = {}, LunExecutor::MakeFence make_fence = {},
+             std::shared_ptr<PendingWrites> pending = std::make_shared<PendingWrites>());
   // Waits for a running command at most `patience`; a thread stuck in the kernel is then left behind.
   ~QuorumDisk();
   QuorumDisk(const QuorumDisk&) = delete;

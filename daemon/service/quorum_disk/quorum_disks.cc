@@ -49,9 +49,9 @@ core::QuorumPathsSeen log_changes(const std::vector<scsi::PathState>& now, PathE
 
 QuorumDisks::QuorumDisks(const NodeConfig& config, const std::function<void(core::Event)>& report)
     : current_(make_quorum_lun(config.quorum, 1, paths_, records_of(config)).value_or(nullptr),
-               completion(report), finder(config, 1, paths_), fence_maker(config)),
+               completion(report), finder(config, 1, paths_), fence_maker(config), pending_),
       successor_(nullptr, completion(report), finder(config, 2, std::make_shared<scsi::PathBoard>()),
-                 fence_maker(config)),
+                 fence_maker(config), pending_),
       watch_(paths_,
              [report, known = PathErrors()](const auto& now) mutable { report(log_changes(now, known)); }) {}
 

@@ -17,6 +17,7 @@ class QuorumDisks {
 
  private:
   const std::shared_ptr<scsi::PathBoard> paths_ = std::make_shared<scsi::PathBoard>();
+  const std::shared_ptr<PendingWrites> pending_ = std::make_shared<PendingWrites>();
   QuorumDisk current_, successor_;
   PathWatch watch_;
 };

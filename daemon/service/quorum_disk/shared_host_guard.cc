@@ -7,6 +7,11 @@
 
 namespace holdfast {
 
+PendingWrites::Flag PendingWrites::of(const std::string& device) {
+  const std::lock_guard lock(mutex_);
+  return flags_.try_emplace(device, std::make_shared<std::atomic<bool>>(true)).first->second;
+}
+
 // Returns no key unless this host has the reservation.
 Result<ReservationKey> SharedHostGuard::key_if_holder(scsi::Lun& lun, Duration limit) const {
   HOLDFAST_TRY(const auto hosts, lun.read_full_status(limit));
@@ -18,7 +23,7 @@ Result<ReservationKey> SharedHostGuard::key_if_holder(scsi::Lun& lun, Duration l
 Status SharedHostGuard::admit(scsi::Lun& lun, const scsi::Capabilities& can, Duration limit) {
   host_id_ = can.nvme.has_own_host_id ? "" : can.nvme.host_id;
   generation_ = 0;
-  if (host_id_.empty() || !may_have_writes_) return {};
+  if (host_id_.empty() || !*may_have_writes_) return {};
   HOLDFAST_TRY(const ReservationKey key, key_if_holder(lun, limit));
   // Nothing is written under an idle key, or after the mark of an orderly shutdown.
   if (key.counter() != 0) {
@@ -37,7 +42,7 @@ Status SharedHostGuard::admit(scsi::Lun& lun, const scsi::Capabilities& can, Dur
           "until no write is pending on the array, and run: "
           "holdfast disk reserve DEVICE");
   }
-  may_have_writes_ = false;
+  *may_have_writes_ = false;
   return {};
 }
 
@@ -58,8 +63,9 @@ Status SharedHostGuard::check_reservation(scsi::Lun& lun, Duration limit) {
 Status SharedHostGuard::write(scsi::Lun& lun, uint64_t offset_bytes, const std::string& data,
                               Duration limit) {
   if (!host_id_.empty()) RETURN_IF_ERROR(check_reservation(lun, limit));
+  const bool had_writes = may_have_writes_->exchange(true);
   Status written = lun.write(offset_bytes, data.data(), data.size(), limit);
-  if (!written && written.error().uncertain()) may_have_writes_ = true;
+  *may_have_writes_ = had_writes || (!written && written.error().uncertain());
   return written;
 }
 

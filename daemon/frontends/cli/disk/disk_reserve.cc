@@ -30,14 +30,17 @@ const scsi::FullStatusEntry* find_own_host(const scsi::ProbeReport& disk) {
   return own == disk.full_status.end() ? nullptr : &*own;
 }
 
-// True if the holder of an NVMe disk is an interrupted takeover, or this node from before it failed.
-Result<bool> has_unproved_writes(scsi::Lun& lun, const scsi::ProbeReport& disk, const std::string& device) {
+// True if the holder of an NVMe disk is an interrupted takeover, or this host from before it failed or was
+// replaced.
+Result<bool> has_unproved_writes(scsi::Lun& lun, const scsi::ProbeReport& disk, const std::string& device,
+                                 NodeId self) {
   if (!disk.capabilities.is_nvme()) return false;
   const nvme::Writes writes = nvme::writes_in_flight(disk.reservation.key);
   const scsi::FullStatusEntry* own = find_own_host(disk);
-  if (writes != nvme::Writes::of_holder || own == nullptr || !own->holder)
+  if (writes == nvme::Writes::unknown || own == nullptr || !own->holder)
     return writes == nvme::Writes::unknown;
-  if (disk.reservation.key.counter() == 0) return false;
+  if (writes == nvme::Writes::none || disk.reservation.key.counter() == 0)
+    return nvme::owner_key(disk.reservation.key).node() != self;
   HOLDFAST_TRY(const std::string identity, disk::identify(device));
   HOLDFAST_TRY(const auto attached, disk::find_paths(identity));
   // A quorum owner changes its disk heartbeat, which is near the start, five times a second.
@@ -95,7 +98,7 @@ int disk_reserve(Context& context, const ReserveOptions& o) {
       return refuse({ErrorCode::foreign, 0,
                      fmt::format("the disk is registered with a key of another cluster ({})", to_string(key)),
                      "If no host uses the disk any more, run: holdfast disk release --force DEVICE"});
-  const auto unproved = has_unproved_writes(**lun, disk, o.device);
+  const auto unproved = has_unproved_writes(**lun, disk, o.device, config->node);
   if (!unproved) return refuse(unproved.error());
   // A disk can be online without a mount or a write. If holdfastd does not answer, it runs no resource.
   const bool is_online =
@@ -118,9 +121,19 @@ int disk_reserve(Context& context, const ReserveOptions& o) {
   // `quorum replace` cannot run this test for a user who is not root. An unreserved disk is not accepted.
   if (auto fit = o.quorum && !disk.reservation.held() ? check_new_nvme_quorum(o.device, tag) : Status{};
       !fit) {
-    if (!scsi::clear_all(**lun, reserve_timeout)) fit.error().message += ". The disk is still reserved";
+    const auto now = (*lun)->read_reservation(reserve_timeout);
+    if (!now || nvme::writes_in_flight(now->key) == nvme::Writes::unknown ||
+        !scsi::clear_all(**lun, reserve_timeout))
+      fit.error().message += ". The disk is still reserved";
     return refuse(fit.error());
   }
+  if (const auto* own = find_own_host(disk);
+      was_reserved && disk.capabilities.is_nvme() && (own == nullptr || !own->holder) &&
+      disk.reservation.key.counter() != 0 &&
+      nvme::writes_in_flight(disk.reservation.key) == nvme::Writes::of_holder)
+    context.err << fmt::format(
+        "holdfast: Node {} has the disk. If that node asks for this command, run it there\n",
+        disk.reservation.key.node().value);
   if (context.json)
     print_json(context.out, Json{{"device", shown}, {"was_reserved", was_reserved}});
   else
