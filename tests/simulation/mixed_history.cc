@@ -505,7 +505,11 @@ class MixedHistory final : public Driver {
     }
     UndisturbedRule::Causes& causes = undisturbed_.causes;
     if (is_in(verb, stop_programs)) causes.nodes.insert(node);
-    if (is_in(verb, silence_node)) causes.has_silent_node = true;
+    if (is_in(verb, silence_node)) {
+      services_.refresh();
+      causes.has_silent_node = true;
+      causes.has_failure_in_new_view = causes.has_failure_in_new_view || services_.has_new_view();
+    }
     if (verb.ends_with("healthy")) undisturbed_.set_unhealthy(node, verb == "unhealthy");
     if (verb.find("link") != std::string::npos) undisturbed_.set_unreachable(node, verb != "link-up");
     if (verb == "shutdown") stopped_.insert(node);
@@ -563,9 +567,9 @@ class MixedHistory final : public Driver {
   const std::string last_kind_;
   const ReportViolation report_ = [this](const auto& kind, const auto& details) { report(kind, details); };
   Services services_{world_};
-  AvailableRule available_{world_, services_, report_};
   FailbackRule failback_{world_, services_, report_};
   UndisturbedRule undisturbed_{world_, services_, report_};
+  AvailableRule available_{world_, services_, undisturbed_, report_};
   TruthfulRule truthful_{world_, services_, report_};
   Administrator administrator_{world_};
   Phase phase_;

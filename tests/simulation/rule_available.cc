@@ -55,7 +55,7 @@ bool AvailableRule::may_leave_owner(const Group& group) const {
 bool AvailableRule::could_take_unit(const Group& group, int node) const {
   if (services_.is_paused(node) || !may_leave_owner(group) || !has_run_.contains(group.name)) return false;
   const Group& leader = services_.root(group);
-  if (leader.failed_on.contains(node)) return false;
+  if (leader.failed_on.contains(node) || faults_.fails_connectivity_check(leader, node)) return false;
   return services_.node_of(leader) != 0 && std::ranges::all_of(services_.groups(), [&](const auto& entry) {
            const Group& other = entry.second;
            if (&services_.root(other) == &leader)
@@ -71,7 +71,10 @@ bool AvailableRule::could_run(const Group& group, int node) const {
   // A program that works is not stopped for a second attempt on the same node.
   const auto is_interrupted = [&](const auto& entry) {
     const Group& other = entry.second;
-    if (&other == &group) return services_.has_program_on(group, group.owner);
+    if (&other == &group)
+      return std::ranges::any_of(group.resources, [&](const Resource& one) {
+        return one.is_service && services_.runs(group, one, group.owner);
+      });
     return (&services_.root(other) == &services_.root(group) ||
             (other.apart_from == group.name && other.owner == node)) &&
            std::ranges::any_of(other.resources,

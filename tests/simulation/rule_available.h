@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "simulation/rule_undisturbed.h"
 #include "simulation/services.h"
 #include "simulation/violation.h"
 
@@ -18,8 +19,8 @@ class AvailableRule {
   // The time that the cluster has for any reaction, in addition to the configured delays.
   static constexpr Duration reaction_max = Duration::seconds(120);
 
-  AvailableRule(World& world, const Services& services, ReportViolation report)
-      : world_(world), services_(services), report_(std::move(report)) {}
+  AvailableRule(World& world, const Services& services, const UndisturbedRule& faults, ReportViolation report)
+      : world_(world), services_(services), faults_(faults), report_(std::move(report)) {}
 
   // Call it regularly. `applies` is false while the cluster lacks its quorum or suffers from other faults.
   void observe(bool applies);
@@ -55,6 +56,7 @@ class AvailableRule {
 
   World& world_;
   const Services& services_;
+  const UndisturbedRule& faults_;
   const ReportViolation report_;
   std::map<std::string, Outage> outages_;
   std::set<std::string> has_run_;

@@ -126,9 +126,12 @@ void UndisturbedRule::add_lasting_causes() {
 }
 
 // A lease can end LeaseMarginMs - HeartbeatIntervalMs after a failure is detected, and I3 forbids its renewal
-// during the regroup. An agent that cannot be frozen must then stop.
+// during the regroup. An agent that cannot be frozen must then stop. The margin does not cover the
+// arbitration delay of a minority, or a failure before the first heartbeats of a view.
 void UndisturbedRule::add_expired_agents(const Group& group, const Resource& resource) {
-  if (!causes.has_silent_node || services_.has_margin_for_regroup()) return;
+  const bool is_covered =
+      services_.has_margin_for_regroup() && causes.nodes.size() < 2 && !causes.has_failure_in_new_view;
+  if (!causes.has_silent_node || is_covered) return;
   for (const Resource& other : group.resources)
     if (other.is_agent && (&other == &resource || resource.providers.contains(other.name))) {
       causes.resources.insert(other.name);

@@ -25,15 +25,17 @@ class UndisturbedRule {
     std::set<std::string> failed_resources;
     std::map<std::string, int> first_owners;  // by group
     bool has_silent_node = false;             // A node may have failed without notifying the others.
-    bool changes_relations = false;           // The relations need not hold yet.
-    bool is_planned = false;                  // The only event is a planned stop, so the order must be kept.
-    int stopping_node = 0;                    // Set if that event stops a node.
+    bool has_failure_in_new_view = false;
+    bool changes_relations = false;  // The relations need not hold yet.
+    bool is_planned = false;         // The only event is a planned stop, so the order must be kept.
+    int stopping_node = 0;           // Set if that event stops a node.
   } causes;
 
   // The checks of a node count as failed for some time after its repair.
   void set_unhealthy(int node, bool fails) { unhealthy_until_[node] = end_of(fails); }
   void set_unreachable(int node, bool fails) { unreachable_until_[node] = end_of(fails); }
   bool has_connectivity_problems() const;
+  bool fails_connectivity_check(const Services::Group& group, int node) const;
 
   // Call it regularly, and after each start and stop.
   void observe();
@@ -47,7 +49,6 @@ class UndisturbedRule {
   Instant end_of(bool fails) const;
   bool was_running(const Resource& resource) const;
   bool was_running(const Group& group, int node) const;
-  bool fails_connectivity_check(const Group& group, int node) const;
   bool has_poor_connectivity(const Group& group, int node) const;
   bool may_fail_over(const Group& group) const { return may_fail_over_from(group, group.owner); }
   bool may_fail_over_from(const Group& group, int node) const;

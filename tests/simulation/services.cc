@@ -22,6 +22,14 @@ void add_providers(const core::Tree& tree, const std::string& resource, std::set
     if (providers->insert(name).second) add_providers(tree, name, providers);
 }
 
+// Another resource keeps its former address until it is restarted.
+bool has_taken_address(const core::Tree& tree, const std::string& resource) {
+  const std::string address = tree.text(core::parameters_path(resource), "Address");
+  return !address.empty() && std::ranges::any_of(tree.children("resources"), [&](const std::string& other) {
+    return is_in("Address=" + address, tree.list(core::resource_path(other), "FormerClaims"));
+  });
+}
+
 }  // namespace
 
 uint64_t Services::earliest_wall_ms() const {
@@ -56,6 +64,7 @@ Services::Resource Services::read_resource(const core::Tree& tree, const std::st
   resource.name = name;
   resource.is_storage = type == "physical-disk" || type == "filesystem";
   resource.is_agent = type == "ocf-agent";
+  resource.is_service = !resource.is_storage && type != "ip-address" && type != "network-name";
   if (type == "generic-program" || resource.is_agent) {
     resource.sign = Resource::Sign::program;
   } else if (type == "ip-address" && !world_.has_administrator()) {  // A changed Address may be pending.
@@ -126,7 +135,7 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
     if (key.number("Retired") != 0) added.is_wanted = false;
     group.is_wanted = group.is_wanted || added.is_wanted;
     group.is_exempt = group.is_exempt || tree.number(core::resource_path(resource), "Maintenance") != 0 ||
-                      !core::failover::read_left(tree, resource).empty();
+                      !core::failover::read_left(tree, resource).empty() || has_taken_address(tree, resource);
   }
   return group;
 }
@@ -147,6 +156,7 @@ void Services::refresh() {
   // A veto expires without an update, and a rebuild can lower both the epoch and the sequence number.
   const bool is_stale = world_.time().now() >= read_at_ + Duration::seconds(5);
   if (!is_newer && !is_stale) return;
+  if (version.first != version_.first) view_seen_at_ = world_.time().now();
   version_ = version;
   read_at_ = world_.time().now();
 
@@ -170,8 +180,8 @@ void Services::refresh() {
   }
   enforces_classes_ = tree.number("cluster", "ClusterEnforcedAntiAffinity") != 0;
   drains_on_shutdown_ = tree.number("cluster", "DrainOnShutdown", 1) != 0;
-  has_margin_for_regroup_ =
-      tree.number("cluster", "LeaseMarginMs", 300) >= tree.number("cluster", "HeartbeatIntervalMs", 100) + 30;
+  has_margin_for_regroup_ = tree.number("cluster", "LeaseMarginMs", 300) >=
+                            tree.number("cluster", "HeartbeatIntervalMs", 100) + 180;
   configured_nodes_ = static_cast<int>(tree.children("nodes").size());
   const auto seconds = [&](std::string_view name, uint64_t fallback) {
     return Duration::seconds(static_cast<int64_t>(tree.number("cluster", name, fallback)));

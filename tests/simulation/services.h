@@ -29,7 +29,7 @@ class Services {
     Target* disk = nullptr;
     std::string disk_to_reserve;  // Set while the message of a disk asks for 'holdfast disk reserve'.
     bool is_wanted = false;       // Its dependencies are wanted too.
-    bool is_storage = false, is_agent = false;
+    bool is_storage = false, is_agent = false, is_service = false;
     std::set<int> permitted;
     // A veto expires by the wall clock. Until all clocks have passed its end, the nodes may disagree about
     // it.
@@ -91,6 +91,8 @@ class Services {
   bool drains_on_shutdown() const { return drains_on_shutdown_; }
   // False if the timing breaks the caution on LeaseMarginMs in docs/reference/TIMING.md.
   bool has_margin_for_regroup() const { return has_margin_for_regroup_; }
+  // True until the members have exchanged heartbeats in their view.
+  bool has_new_view() const { return world_.time().now() < view_seen_at_ + Duration::milliseconds(200); }
   int configured_nodes() const { return configured_nodes_; }
   // The time since the node joined or its drain ended, or zero while it is down or drained.
   Duration uptime(int node) const;
@@ -118,7 +120,7 @@ class Services {
 
   World& world_;
   std::pair<uint64_t, uint64_t> version_;  // epoch and sequence number
-  Instant read_at_;
+  Instant read_at_, view_seen_at_;
   std::map<std::string, Group> groups_;
   std::set<int> paused_, draining_, stopping_, quarantined_, unready_;
   std::map<int, Instant> up_since_;

@@ -71,7 +71,7 @@ class Truthful(Rule):
             if any(warning.startswith(f"group '{group}' would stay offline") for warning in outcome.preview["warnings"]):
                 predicted = set()
             # The load decides between equal nodes, and can change after the preview.
-            free_choice = len(after.members) > 2 or any(config.related(name, "ApartFrom") for name in config.groups)
+            free_choice = len(set(after.members) - old) > 1 or any(config.related(name, "ApartFrom") for name in config.groups)
             if new != predicted and not (free_choice and new and predicted and old not in (new, predicted)):
                 yield f"whatif predicted group {group} on {sorted(predicted)}, but it runs on {sorted(new)}"
 
@@ -116,6 +116,8 @@ def is_refusal(command: Command, outcome: Outcome) -> bool:
         if command.verb in ("group online", "resource online"):
             group = command.target if command.verb == "group online" else config.group_of(command.target)
             faults = faults or any(not config.allows(name, node) for name in config.wanted(group) for node in outcome.after.group_nodes(group))
+            # The order also stands while a group of the same enforced class has the node.
+            faults = faults or "same anti-affinity class" in command.error.get("message", "") and config.stored("cluster", "ClusterEnforcedAntiAffinity")
         # These commands exit with 1 after their start only if a service has failed.
         all_or_nothing = len(outcome.step.commands) == 1 and command.verb in ("group move", "group restart", "resource restart")
         events = [event for event in outcome.events if not all_or_nothing or event.kind in ("failed", "killed")]

@@ -262,6 +262,7 @@ bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Loc
   if (is_disk_unclear(host_.database(), resource.name) || !claim_is_free(resource, local)) return false;
   const bool restarts_in_place = local.started_here && local.start.generation == group.generation;
   if (!restarts_in_place && (run.awaits_required || has_rival(group))) return false;  // R8
+  if (has_classmate(group, restarts_in_place)) return false;                          // R8
   if (!restarts_in_place && group.repair.empty() && !its_turn(group, now)) return false;
   const Instant not_before = std::max(local.machine.may_start_at(resource),
                                       local.inherits_object ? guard_until(resource.name) : Instant());

@@ -190,6 +190,7 @@ class Executor {
   failover::RelationState& relation_state();
   void apply_relations(GroupRun& run, Instant now);
   bool runs_here(const std::string& group) const;
+  bool has_classmate(const failover::GroupFacts& group, bool restarts_in_place) const;
   bool has_rival(const failover::GroupFacts& group) const;
   bool awaits_dependents(const failover::GroupFacts& group, Instant now);
   Duration dependents_timeout() const;

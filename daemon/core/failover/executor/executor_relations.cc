@@ -49,18 +49,26 @@ void Executor::apply_relations(GroupRun& run, Instant now) {
     run.awaits_required = true;
 }
 
-// True while a group of ApartFrom, in either direction, or of the same enforced class has not stopped here.
+// True while a group of ApartFrom, in either direction, has not stopped here.
 bool Executor::has_rival(const GroupFacts& group) const {
   const failover::GroupLinks& links = dirty_groups_.relations().of(group.name);
   const auto runs = [&](const std::string& other) { return runs_here(other); };
-  const auto runs_or_restarts = [&](const std::string& other) {
+  return std::ranges::any_of(links.apart_from, runs) || std::ranges::any_of(links.displaces, runs);
+}
+
+// True if a group of the same enforced class has this node. A group keeps the node during a restart.
+bool Executor::has_classmate(const GroupFacts& group, bool restarts_in_place) const {
+  const auto has_node = [&](const std::string& other) {
     return std::ranges::any_of(failover::resources_in(dirty_groups_.groups(), other), [&](const auto& name) {
       const auto local = locals_.find(name);
-      return local != locals_.end() && (active(local->second) || local->second.started_here);
+      return local != locals_.end() &&
+             (active(local->second) ||
+              (local->second.started_here &&
+               local->second.machine.template is<Machine::Crashed, Machine::Restarting>()));
     });
   };
-  return std::ranges::any_of(links.apart_from, runs) || std::ranges::any_of(links.displaces, runs) ||
-         !failover::enforced_classmate(host_.database(), group, runs_or_restarts).empty();
+  return !failover::enforced_classmate(host_.database(), group, has_node).empty() &&
+         !(restarts_in_place && has_node(group.name));
 }
 
 // A stopping node keeps half of its time for its own resources.
