@@ -1,8 +1,13 @@
 #include "iscsi/block/multipath.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
 #include <filesystem>
 #include <thread>
 
+#include "base/io/read_file.h"
 #include "base/process/process.h"
 #include "base/time/clock.h"
 #include "iscsi/block/disk_name.h"
@@ -29,6 +34,23 @@ Status ask_multipathd(const std::vector<std::string>& words, Duration limit) {
 }
 
 }  // namespace
+
+// multipathd lists each disk for which it has ever created a map, as "/3600…/".
+bool awaits_multipath(const Device& device, const std::string& root) {
+  if (!device.kernel() || !device.multipath.empty() ||
+      access((root + "/run/multipathd.pid").c_str(), F_OK) != 0)
+    return false;
+  const auto is_new = [&](const std::string& path) {
+    struct stat node {};
+    return stat((root + path).c_str(), &node) == 0 &&
+           std::abs(time(nullptr) - node.st_ctime) * 1000 < multipath_map_within.ms();
+  };
+  const std::string end = device.identity.substr(device.identity.find('.') + 1) + "/";
+  return std::ranges::any_of(device.paths, is_new) &&
+         std::ranges::any_of(read_lines(root + "/etc/multipath/wwids"), [&](const std::string& line) {
+           return line.starts_with('/') && line.ends_with(end);
+         });
+}
 
 bool is_path_of(const std::string& device, const std::string& path) {
   std::error_code ignored;

@@ -10,6 +10,13 @@
 
 namespace holdfast::disk {
 
+// A start that waits for a map gives up this long after the newest path has appeared.
+constexpr Duration multipath_map_within = Duration::seconds(60);
+
+// True if the disk has just been attached, and multipathd will probably still create its map. `root` is
+// empty, or a copy of / in tests.
+bool awaits_multipath(const Device& device, const std::string& root = "");
+
 // `device`: "/dev/dm-2".
 bool is_path_of(const std::string& device, const std::string& path);
 // `path`: "/dev/sdb". multipathd does it; an error has its words.

@@ -75,6 +75,7 @@ def test_the_array_boots_five_minutes_after_the_servers(lab, cluster, tmp_path, 
         figures(f"the group was online {seconds:.0f} s after the array")
         assert seconds < config.patient(90)
         client.progress()
+    assert "mpath" in owner(cluster).check("lsblk --inverse --output TYPE $(findmnt --noheadings --output SOURCE /srv/db)")
     for node in lab.nodes:
         cluster.wait("the warning ends", lambda: not failed_logins(cluster, node))  # noqa: B023
     Reader(lab).follow("first-cluster.md", PINGS)  # The lab's target forgets its settings at a boot.

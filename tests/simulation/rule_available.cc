@@ -167,7 +167,7 @@ void AvailableRule::observe(bool applies) {
   std::erase_if(has_run_, [&](const auto& name) { return services_.find(name) == nullptr; });
   for (const auto& [name, group] : services_.groups()) {
     if (!group.is_wanted || services_.node_of(group) != 0) {
-      if (group.is_wanted) has_run_.insert(name);
+      if (group.is_wanted && !group.leader.empty()) has_run_.insert(name);
       outages_.erase(name);
       continue;
     }

@@ -102,6 +102,21 @@ Status answers(const Device& device, const std::string& initiator) {
               fmt::format("Find the cause with: holdfast disk probe {}", shell_word(device.identity)));
 }
 
+// A disk that starts before multipathd has seen its paths would run on a single path, and without a queue.
+Result<Device> find_paths_with_map(const std::string& identity, const sdk::Host& host) {
+  HOLDFAST_TRY(Device device, find_paths(identity));
+  if (!awaits_multipath(device)) return device;
+  const KeepWaiting keep_waiting =
+      host.pending(fmt::format("Waiting for the multipath map of disk {}.", identity));
+  for (const Instant until = uptime_now() + multipath_map_within;
+       awaits_multipath(device) && uptime_now() < until;) {
+    if (!keep_waiting()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
+    sleep_for(Duration::milliseconds(100));
+    HOLDFAST_TRY(device, find_paths(identity));
+  }
+  return device;
+}
+
 class PhysicalDisk : public sdk::Instance {
  public:
   static Result<std::unique_ptr<PhysicalDisk>> open(sdk::Host host, const sdk::Context& context) {
@@ -121,7 +136,7 @@ class PhysicalDisk : public sdk::Instance {
     // A service of an earlier release, whose plug-ins have been replaced while it runs, gives what people
     // typed.
     HOLDFAST_TRY(const std::string identity, identify(text_));
-    HOLDFAST_TRY(Device device, find_paths(identity));
+    HOLDFAST_TRY(Device device, find_paths_with_map(identity, host_));
     served_whole_ = is_served_whole(context);
     if (served_whole_) RETURN_IF_ERROR(deactivate_client_volumes(device, gate_limit));
     mirror_half_ = is_mirror_half(context);

@@ -9,6 +9,7 @@
 #include "base/disk_identity.h"
 #include "base/process/process.h"
 #include "iscsi/block/disk_name.h"
+#include "iscsi/block/multipath.h"
 #include "iscsi/block/partitions.h"
 #include "kmod/user/gate.h"
 
@@ -35,6 +36,21 @@ class FakeSys : public ::testing::Test {
   }
   std::string sys_;
 };
+
+TEST_F(FakeSys, ANewDiskAwaitsItsMapOnlyIfMultipathdKnowsIt) {
+  for (const char* directory : {"/dev", "/run", "/etc/multipath"})
+    std::filesystem::create_directories(sys_ + directory);
+  std::ofstream(sys_ + "/dev/sda") << "";
+  std::ofstream(sys_ + "/dev/sdb") << "";
+  std::ofstream(sys_ + "/etc/multipath/wwids") << "# Valid WWIDs:\n/36001/\n";
+  Device device = find_device("naa.6001", sys_).value();
+  EXPECT_FALSE(awaits_multipath(device, sys_)) << "multipathd does not run";
+  std::ofstream(sys_ + "/run/multipathd.pid") << "1";
+  EXPECT_TRUE(awaits_multipath(device, sys_));
+  EXPECT_FALSE(awaits_multipath(find_device("naa.6002", sys_).value(), sys_));
+  device.multipath = "/dev/dm-1";
+  EXPECT_FALSE(awaits_multipath(device, sys_));
+}
 
 TEST_F(FakeSys, AnIdentityLeadsToEveryPath) {
   auto device = find_device("naa.6001", sys_);
