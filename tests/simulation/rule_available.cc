@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/strings.h"
+#include "model/properties/bounds.h"
 
 namespace holdfast::sim {
 namespace {
@@ -75,6 +76,7 @@ bool AvailableRule::could_run(const Group& group, int node) const {
       return std::ranges::any_of(group.resources, [&](const Resource& one) {
         return one.is_service && services_.runs(group, one, group.owner);
       });
+    if (&other == &services_.root(group) && other.has_dependencies) return true;
     return (&services_.root(other) == &services_.root(group) ||
             (other.apart_from == group.name && other.owner == node)) &&
            std::ranges::any_of(other.resources,
@@ -167,10 +169,15 @@ void AvailableRule::observe(bool applies) {
   std::erase_if(has_run_, [&](const auto& name) { return services_.find(name) == nullptr; });
   for (const auto& [name, group] : services_.groups()) {
     if (!group.is_wanted || services_.node_of(group) != 0) {
-      if (group.is_wanted && !group.leader.empty()) has_run_.insert(name);
+      // A start counts only if it lasts.
+      if (!group.is_wanted || group.leader.empty())
+        running_since_.erase(name);
+      else if (now - running_since_.try_emplace(name, now).first->second > core::start_confirmed_after * 2)
+        has_run_.insert(name);
       outages_.erase(name);
       continue;
     }
+    running_since_.erase(name);
     Outage& outage =
         outages_.try_emplace(name, Outage{now, {}, {}, false, std::nullopt, false}).first->second;
     outage.has_failure = outage.has_failure || has_failure(group);

@@ -59,6 +59,7 @@ class AvailableRule {
   const UndisturbedRule& faults_;
   const ReportViolation report_;
   std::map<std::string, Outage> outages_;
+  std::map<std::string, Instant> running_since_;
   std::set<std::string> has_run_;
 };
 
