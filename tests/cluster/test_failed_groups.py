@@ -165,3 +165,14 @@ def test_a_repair_continues_after_a_restart_of_the_owner():
         cluster.wait_members([n1], 60)
         programs.await_nodes(low="n1")
         assert "under repair" in n1.cli("resource", "online", "low").stdout
+
+
+@pytest.mark.long
+def test_resource_offline_names_the_groups_that_require_its_group():
+    with Cluster(1, journals=True) as cluster:
+        programs, (n1,) = Programs(cluster), cluster.nodes
+        programs.add("shop", resources={"address": [], "db": ["Dependencies=address"]})
+        programs.add("app", "Requires=shop")
+        before = programs.find("app")
+        assert "'app'" in n1.cli("resource", "offline", "db").stdout
+        assert programs.find("db") is None and programs.find("app") == before
