@@ -113,6 +113,7 @@ class Observer:
         self.rig = rig
         self.config = Configuration({}, {})
         self.sequence = None
+        self.ended: set[int] = set()  # positions in the log of the services
         self.addresses: set[Instance] = set()
 
     def observe(self) -> Observation:
@@ -125,7 +126,11 @@ class Observer:
         lines = self.rig.service_log.read_text().split("\n")[:-1]
         events = [Event(kind, service, node, int(pid)) for kind, service, node, pid in map(str.split, lines)]
         latest = {Instance(event.service, event.node, event.pid): event.kind for event in events}
-        processes = {instance for instance, kind in latest.items() if kind not in ("stopped", "failed", "killed") and is_alive(instance.identity)}
+        # A process that ended without an event stays ended, because another process may get its pid.
+        positions = {Instance(event.service, event.node, event.pid): position for position, event in enumerate(events)}
+        self.ended |= {position for instance, position in positions.items()
+                       if position not in self.ended and (latest[instance] in ("stopped", "failed", "killed") or not is_alive(instance.identity))}
+        processes = {instance for instance, position in positions.items() if position not in self.ended}
         programs = {instance for instance in processes if latest[instance] == "started" and not is_suspended(instance.identity)}
         self.find_addresses(nodes)
         return Observation(time.monotonic(), nodes, members, self.config, events, programs | self.addresses, processes)
