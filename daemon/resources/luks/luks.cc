@@ -47,9 +47,9 @@ Result<storage::Choice> configured_device(const sdk::Context& context) {
   return storage::Choice{context.provided("Device", "physical-disk").value_or(""), ""};
 }
 
-// Returns the prefix of the UUID that cryptsetup gives to the opened volume.
-Result<std::string> mapping_prefix(const Settings& settings, const std::string& device,
-                                   const KeepWaiting& keep_waiting) {
+// Returns the UUID that cryptsetup gives to the opened volume.
+Result<std::string> mapping_uuid(const Settings& settings, const std::string& device,
+                                 const KeepWaiting& keep_waiting) {
   HOLDFAST_TRY(const auto dump,
                run_program({"cryptsetup", "luksDump", device}, settings.timeout, keep_waiting));
   std::string version, uuid;
@@ -110,13 +110,13 @@ class Luks : public sdk::Instance {
     key_result_ = {};
     device_ = lower.node;
     const KeepWaiting keep_waiting = host_.pending(fmt::format("Opening volume {}.", settings.name));
-    HOLDFAST_TRY(const std::string prefix, mapping_prefix(settings, device_, keep_waiting));
-    RETURN_IF_ERROR(volumes::remove_volumes(prefix, close_timeout, keep_waiting));  // from an earlier start
-    RETURN_IF_ERROR(remember(prefix, settings.name));
+    HOLDFAST_TRY(const std::string uuid, mapping_uuid(settings, device_, keep_waiting));
+    RETURN_IF_ERROR(volumes::remove_volumes(uuid, close_timeout, keep_waiting));  // from an earlier start
+    RETURN_IF_ERROR(remember(uuid, settings.name));
     Status opened = open_with_key(settings.key_file, device_, settings.name, settings.timeout, keep_waiting);
     if (host_.cancelled()) {
       // A concurrent terminate may have found no volume yet, so the next one must search again.
-      RETURN_IF_ERROR(remember(prefix, settings.name));
+      RETURN_IF_ERROR(remember(uuid, settings.name));
       return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     }
     if (!opened) {
@@ -126,7 +126,7 @@ class Luks : public sdk::Instance {
     const std::string mapped = "/dev/mapper/" + settings.name;
     host_.publish("Device", mapped);
     host_.publish("StackedDevice", mapped);
-    host_.publish("Uuid", split(prefix, '-')[2]);
+    host_.publish("Uuid", split(uuid, '-')[2]);
     host_.publish_if_set("Chosen", choice.record);
     host_.publish_if_set("Warning", lower.warning);
     publish_headers(context);
@@ -147,19 +147,20 @@ class Luks : public sdk::Instance {
   }
 
   Status is_alive() override {
-    if (!volumes::active_volumes(current_prefix()).empty()) return {};
-    return fail(ErrorCode::not_found, "The encrypted volume is no longer open.");
+    const auto active = volumes::active_volumes(current_uuid());
+    if (active.empty()) return fail(ErrorCode::not_found, "The encrypted volume is no longer open.");
+    return volumes::check_not_cut_off(active, close_timeout);
   }
 
   Result<sdk::Ended> offline() override {
     RETURN_IF_ERROR(
-        volumes::remove_volumes(current_prefix(), close_timeout, host_.pending("Closing the volume.")));
+        volumes::remove_volumes(current_uuid(), close_timeout, host_.pending("Closing the volume.")));
     forget();
     return sdk::Ended{};
   }
 
   Result<sdk::Ended> terminate() override {
-    const Status closed = volumes::cut_off_volumes(current_prefix(), close_timeout);
+    const Status closed = volumes::cut_off_volumes(current_uuid(), close_timeout);
     forget();
     return closed ? sdk::Ended{} : sdk::Ended{closed.error().text(), true};
   }
@@ -175,23 +176,23 @@ class Luks : public sdk::Instance {
     host_.publish_if_set("Headers", headers);
   }
 
-  Status remember(const std::string& prefix, const std::string& name) {
+  Status remember(const std::string& uuid, const std::string& name) {
     const std::lock_guard lock(mutex_);
-    prefix_ = prefix;
+    uuid_ = uuid;
     name_ = name;
-    return host_.record("luks", prefix);
+    return host_.record("luks", uuid);
   }
   void forget() {
     const std::lock_guard lock(mutex_);
-    if (prefix_.empty()) return;
+    if (uuid_.empty()) return;
     // udev does not remove the device node, because cryptsetup has created it.
     if (const auto removed = run_program({"dmsetup", "mknodes", name_}, close_timeout); !removed)
       host_.warn(removed.error().text());
-    host_.forget("luks", std::exchange(prefix_, ""));
+    host_.forget("luks", std::exchange(uuid_, ""));
   }
-  std::string current_prefix() {
+  std::string current_uuid() {
     const std::lock_guard lock(mutex_);
-    return prefix_;
+    return uuid_;
   }
 
   sdk::Host host_;
@@ -202,7 +203,7 @@ class Luks : public sdk::Instance {
 
   std::mutex mutex_;
   std::string name_;
-  std::string prefix_;  // empty while offline
+  std::string uuid_;  // empty while offline
 };
 
 }  // namespace

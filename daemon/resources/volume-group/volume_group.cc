@@ -151,7 +151,10 @@ class VolumeGroupResource : public sdk::Instance {
     return {};
   }
 
-  Status is_alive() override { return looks_alive(); }
+  Status is_alive() override {
+    RETURN_IF_ERROR(looks_alive());
+    return check_not_cut_off(active_volumes(lvm_prefix(current().group.id)), cut_off_limit);
+  }
 
  private:
   explicit VolumeGroupResource(sdk::Host host) : host_(host) {}

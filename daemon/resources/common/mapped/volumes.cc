@@ -55,7 +55,8 @@ std::vector<Volume> active_volumes(const std::string& prefix, const std::string&
   std::error_code ignored;
   for (const auto& entry : std::filesystem::directory_iterator(sys + "/block", ignored)) {
     const std::string uuid = trim(read_file(entry.path() / "dm/uuid").value_or(""));
-    if (prefix.empty() || !uuid.starts_with(prefix)) continue;
+    // The clone of a LUKS volume differs only in the name at the end.
+    if (prefix.empty() || (prefix.starts_with("LVM-") ? !uuid.starts_with(prefix) : uuid != prefix)) continue;
     const std::filesystem::path holders = entry.path() / "holders";
     const bool carries =
         std::filesystem::exists(holders, ignored) && !std::filesystem::is_empty(holders, ignored);
@@ -64,6 +65,17 @@ std::vector<Volume> active_volumes(const std::string& prefix, const std::string&
   }
   std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
   return out;
+}
+
+Status check_not_cut_off(const std::vector<Volume>& volumes, Duration limit) {
+  // Each line has the form "NAME: START LENGTH error". Without an answer, nothing is known against a volume.
+  const auto listed = run_program({"dmsetup", "table", "--target", "error"}, limit);
+  for (const auto& line : split(listed ? listed->output : "", '\n')) {
+    const std::string name = line.substr(0, line.find(": 0 "));
+    if (trim(line).ends_with(" error") && std::ranges::count(volumes, name, &Volume::name) != 0)
+      return fail(ErrorCode::io, fmt::format("Volume /dev/mapper/{} fails all I/O.", name));
+  }
+  return {};
 }
 
 Status remove_volumes(const std::string& prefix, Duration limit, const KeepWaiting& keep_waiting) {

@@ -1,5 +1,6 @@
-// The active volumes of an LVM volume group or a LUKS device: device-mapper devices whose UUID begins with a
-// prefix. Nothing here reads the disks, so it works when those hang.
+// The active volumes of an LVM volume group or a LUKS device: device-mapper devices whose UUID begins with
+// the prefix of a volume group. Any other `prefix` must be the whole UUID. Nothing here reads the disks, so
+// it works when those hang.
 #pragma once
 
 #include <string>
@@ -25,6 +26,9 @@ std::string lvm_prefix(const std::string& group_id);
 
 // `sys` is /sys, or a copy in tests.
 std::vector<Volume> active_volumes(const std::string& prefix, const std::string& sys = "/sys");
+
+// Fails if one of the volumes has a table that only returns errors, as cut_off_volumes() leaves it.
+Status check_not_cut_off(const std::vector<Volume>& volumes, Duration limit);
 
 // Removes them all. busy names one that is in use.
 Status remove_volumes(const std::string& prefix, Duration limit, const KeepWaiting& keep_waiting = {});

@@ -26,6 +26,9 @@ TEST(Volumes, AreKnownByTheIdOfTheirGroup) {
   add("dm-3", "LVM-" + volume + group, "other-data");
   add("dm-4", "", "gate");
   std::filesystem::create_directories(sys + "/block/sda");
+  add("dm-5", "CRYPT-LUKS2-1a-shop", "shop");
+  add("dm-6", "CRYPT-LUKS2-1a-shop-report", "shop-report");
+  EXPECT_EQ(active_volumes("CRYPT-LUKS2-1a-shop", sys).size(), 1U) << "the clone is another volume";
   auto active = active_volumes(lvm_prefix(group), sys);
   ASSERT_EQ(active.size(), 2u);
   EXPECT_EQ(active[0].name, "shop-a");
