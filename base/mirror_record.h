@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/strings.h"
 
@@ -12,10 +13,14 @@ struct MirrorRecord {
   std::string survivor;  // The identity of the disk that may start alone. If empty, a start needs both disks.
   std::string forced;    // The disk that an administrator chose, until the other disk is a full copy of it.
   std::string serial;    // Differs for each change, so that the owner recognizes the commit of its change.
+  // The two disks that were last in sync, until a full copy begins. The bitmap is valid for no other disk.
+  std::vector<std::string> synced;
 
   // One field per '|', because a t10 identity can contain spaces.
   std::string text() const {
-    return fmt::format("survivor={}|forced={}|serial={}", survivor, forced, serial);
+    std::string out = fmt::format("survivor={}|forced={}|serial={}", survivor, forced, serial);
+    for (const auto& disk : synced) out += "|synced=" + disk;
+    return out;
   }
 
   static MirrorRecord parse(std::string_view text) {
@@ -25,6 +30,7 @@ struct MirrorRecord {
       if (field.starts_with("survivor=")) record.survivor = value;
       if (field.starts_with("forced=")) record.forced = value;
       if (field.starts_with("serial=")) record.serial = value;
+      if (field.starts_with("synced=")) record.synced.push_back(value);
     }
     return record;
   }

@@ -11,6 +11,7 @@ inline constexpr std::string_view start_problem = "StartProblem";  // the result
 inline constexpr std::string_view failed_check = "FailedCheck";    // in maintenance
 inline constexpr std::string_view waiting = "Waiting";             // with progress: why the start takes long
 inline constexpr std::string_view unreachable = "Unreachable";     // the last check of a disk got no answer
+inline constexpr std::string_view only_copy = "OnlyCopy";  // the half of a degraded mirror that has all data
 
 }  // namespace holdfast::published_name
 

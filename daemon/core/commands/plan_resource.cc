@@ -468,6 +468,7 @@ Status Planner::resource_offline() {
   RETURN_IF_ERROR(need_resource(object_));
   std::string key = resource_path(object_), group = tree_.get(key, resource::Group);
   RETURN_IF_ERROR(check_can_stop(lookup_.connected_with(object_, false)));
+  RETURN_IF_ERROR(check_not_the_only_copy());
   rely_on(key, resource::Group);
   want_online(object_, false);
   auto dependents = lookup_.dependents_of(object_);

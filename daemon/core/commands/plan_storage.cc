@@ -7,6 +7,7 @@
 #include "model/schema/configuration_rules.h"
 #include "model/state/disks.h"
 #include "model/state/storage_stack.h"
+#include "proto/published.h"
 
 namespace holdfast::core {
 namespace {
@@ -37,12 +38,40 @@ Status Planner::choose_survivor(const std::string& disk) {
   return {};
 }
 
+// Refuses to take away the disk on which a degraded mirror runs.
+Status Planner::check_not_the_only_copy() {
+  const std::string mirror = failover::mirror_of(tree_, object_);
+  const auto is_online = [&](const std::string& name) {
+    return effective_resource_state(tree_, context_.members, name) == ResourceState::online;
+  };
+  if (mirror.empty() || command_.force() || context_.whole_configuration || !is_online(mirror) ||
+      !is_online(object_))
+    return {};
+  const Tree::Key& key = tree_.key(resource_path(mirror));
+  bool has_other_copy = false;
+  for (const auto& half : failover::providers_named(key.get(resource::Dependencies))) {
+    rely_on(resource_path(half), resource::PersistentState);
+    has_other_copy = has_other_copy || (half != object_ && is_online(half) && wanted_online(tree_, half));
+  }
+  if (has_other_copy && published_value(key.get(resource::Published), published_name::only_copy) != object_)
+    return {};
+  return refuse(
+      ErrorCode::busy, fmt::format("the disk is the only complete half of mirror '{}'", mirror),
+      fmt::format(
+          "Wait until the other half is complete, add --force, or stop the group: holdfast group offline {}",
+          shell_word(key.get(resource::Group))));
+}
+
 // Checks the resource as it will be after the command.
 Status Planner::check_storage(const std::string& type) {
   const Tree::Key own = edited(resource_path(object_));
   if (type == md_mirror::type_name && given(resource::Dependencies) && !lookup_.in_batch())
     if (const Status valid = check_mirror_halves(tree_, own.get(resource::Dependencies)); !valid)
       return refuse(valid.error());
+  if (type == physical_disk::type_name && tree_.exists(resource_path(object_)) &&
+      edited(parameters_path(object_)).get(physical_disk::Device) !=
+          tree_.get(parameters_path(object_), physical_disk::Device))
+    RETURN_IF_ERROR(check_not_the_only_copy());
   const bool sets_key = type == luks::type_name && given(luks::KeyFile);
   if (!sets_key && !given(resource::CheckpointFiles)) return {};
   const auto own_paths = own.get(resource::CheckpointFiles);

@@ -103,6 +103,7 @@ class Planner {
   void add_remark(const std::string& text) { append_item(plan_.remark, "; ", text); }
   Status resource_online();
   Status choose_survivor(const std::string& disk);  // plan_storage.cc
+  Status check_not_the_only_copy();                 // plan_storage.cc
   Status check_storage(const std::string& type);    // plan_storage.cc
   Status resource_offline();
   Status resource_move();

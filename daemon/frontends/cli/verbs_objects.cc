@@ -179,13 +179,15 @@ void add_resource_verbs(CLI::App* root, Registry& r) {
              "  holdfast resource set web-app RestartThreshold=5 RestartPeriod=600000\n  holdfast resource "
              "set web-fs MountOptions=noatime    takes effect at the next start",
              &o, resource_set);
+  v->add_flag("--force", o->force, "Change the Device even of the only complete half of a running mirror");
   add_properties(v, o, true);
   v = change(r, resource, "online", "Start a resource and its dependencies",
              "  holdfast resource online web-app", &o, resource_online);
   v->add_option("--survivor", o->target,
                 "Start an md-mirror on this physical-disk alone, and discard the data of the other half");
-  change(r, resource, "offline", "Stop a resource and its dependents", "  holdfast resource offline web-app",
-         &o, resource_offline);
+  v = change(r, resource, "offline", "Stop a resource and its dependents",
+             "  holdfast resource offline web-app", &o, resource_offline);
+  v->add_flag("--force", o->force, "Stop even the only complete half of a running mirror");
   change(r, resource, "restart",
          "Stop and start the resource and its dependents on the same node, which applies changed properties",
          "  holdfast resource restart web-app", &o, resource_restart);

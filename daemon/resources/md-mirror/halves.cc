@@ -105,8 +105,9 @@ Result<std::vector<Half>> choose_halves(const std::string& mirror, const std::ve
 }
 
 bool needs_full_copy(const Half& returning, const MirrorRecord& record) {
-  return !record.forced.empty() || !returning.superblock || returning.superblock->alone ||
-         returning.superblock->bad_blocks;
+  const auto is_returning = [&](const std::string& disk) { return same_disk(disk, returning.identity); };
+  return std::ranges::none_of(record.synced, is_returning) || !record.forced.empty() ||
+         !is_complete(returning) || returning.superblock->alone || returning.superblock->bad_blocks;
 }
 
 }  // namespace holdfast::mirror

@@ -215,12 +215,17 @@ class MdMirror : public sdk::Instance {
           ErrorCode::foreign,
           fmt::format("Cannot add '{}': the disk is neither empty nor a half of this array", half.resource));
     returning_ = true;
+    // M4. A full copy clears bits that any other disk would need, so the record must say so first.
+    const bool full = needs_full_copy(half, record_);
+    if (full && !record_.synced.empty()) {
+      record_.synced.clear();
+      record_.serial.clear();
+    }
     publish_state();
     if (context.chosen() != record_.text()) return {};
     returning_ = false;
     add_at_ = uptime_now() + add_delay;
     known_[base_name(half.device)] = half;
-    const bool full = needs_full_copy(half, record_);  // M4
     if (Status added = mdadm.run({"/dev/" + array_, full ? "--add-spare" : "--add", half.device}); !added)
       return fail(ErrorCode::io, fmt::format("Cannot add '{}': {}", half.resource, added.error().text()));
     host_.info(fmt::format("Added '{}' to the mirror{}.", half.resource, full ? ", with a full copy" : ""));
@@ -238,10 +243,16 @@ class MdMirror : public sdk::Instance {
     MirrorRecord next = record_;
     next.survivor = members.size() == 1 && !returning_ ? source.identity : "";  // M2
     if (in_sync > 1 || !same_disk(next.forced, source.identity)) next.forced.clear();
+    if (in_sync > 1) {
+      next.synced.clear();
+      for (const auto& member : members) next.synced.push_back(known_[member.name].identity);
+      std::ranges::sort(next.synced);
+    }
     if (next.text() != record_.text() || next.serial.empty())
       next.serial = fmt::format("{}.{}", generation_, uptime_now().ns);
     record_ = next;
     host_.publish("Chosen", record_.text());
+    host_.publish_if_set("OnlyCopy", in_sync > 1 ? "" : source.resource);
     const std::string cause = members.size() > 1 || returning_ ? "The other half is being rebuilt"
                               : problem_.empty()               ? "The other half is missing"
                                                                : problem_;

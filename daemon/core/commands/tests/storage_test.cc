@@ -65,6 +65,28 @@ TEST(StorageStacks, AForcedStartRecordsItsHalf) {
   EXPECT_FALSE(force("m", "a")) << "the mirror is online";
 }
 
+TEST(StorageStacks, TheOnlyCompleteHalfIsProtected) {
+  Tree tree = cluster_with_two_disks();
+  ASSERT_TRUE(run(tree, mirror_on("a|b")));
+  Edit online;
+  online.set("groups/db", group::Owner, 1)
+      .set("groups/db", group::Generation, 1)
+      .set("groups/db", group::PersistentState, true);
+  for (const char* key : {"resources/a", "resources/b", "resources/m"})
+    online.set(key, resource::State, 2)
+        .set(key, resource::StateGeneration, 1)
+        .set(key, resource::PersistentState, true);
+  apply(tree, online.set("resources/m", resource::Published, std::vector<std::string>{"OnlyCopy=b"}).done());
+  EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "b")));
+  EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_SET, "b").with("Device", "naa.600c")));
+  EXPECT_TRUE(run(tree, Asked(api::Command::RESOURCE_SET, "b").with("RestartThreshold", "2")));
+
+  apply(tree, Edit().unset("resources/m", resource::Published).done());
+  EXPECT_TRUE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "a")));
+  EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "b"))) << "the other half is about to stop";
+  EXPECT_TRUE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "b").force()));
+}
+
 TEST(StorageStacks, ALuksKeyIsNeverCheckpointed) {
   Tree tree = cluster_with_two_disks();
   const auto checkpoint = [&](const char* path) {

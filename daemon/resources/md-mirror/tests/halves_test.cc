@@ -69,10 +69,13 @@ TEST(Halves, AForcedHalfLosesOnceItsCopyHasRunAlone) {
 }
 
 TEST(Halves, TheBitmapIsTrustedOnlyForAHalfThatFellBehind) {
-  EXPECT_FALSE(needs_full_copy(half("a", Kind::mirrored), {}));
-  EXPECT_TRUE(needs_full_copy(half("a", Kind::mirrored), {.forced = "naa.b"}));
-  EXPECT_TRUE(needs_full_copy(half("a", Kind::alone), {}));
-  EXPECT_TRUE(needs_full_copy(half("a", Kind::blank), {}));
+  const MirrorRecord synced = MirrorRecord::parse(MirrorRecord{.synced = {"naa.a", "naa.b"}}.text());
+  EXPECT_FALSE(needs_full_copy(half("a", Kind::mirrored), synced));
+  EXPECT_TRUE(needs_full_copy(half("a", Kind::mirrored), {})) << "another disk got a copy in between";
+  EXPECT_TRUE(needs_full_copy(half("c", Kind::mirrored), synced));
+  EXPECT_TRUE(needs_full_copy(half("a", Kind::mirrored), {.forced = "naa.b", .synced = synced.synced}));
+  for (const Kind kind : {Kind::alone, Kind::blank, Kind::rebuilding})
+    EXPECT_TRUE(needs_full_copy(half("a", kind), synced));
 }
 
 TEST(Halves, TheOutputOfMdadmIsParsed) {
