@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 
 #include "base/io/file_io.h"
 #include "base/io/read_file.h"
@@ -37,10 +38,12 @@ Result<WatchdogDevice::Armed> Watchdog::open_device(Duration timeout) {
     warning_ =
         fmt::format("The watchdog {} has a timeout of {} s instead of {} s. Set timeout = {} in [watchdog]",
                     to_utf8(device_), seconds, wanted, seconds);
-  // Without "magic close", the kernel stops the device whenever its descriptor is closed.
+  // Without "magic close", the kernel stops the device whenever its descriptor is closed. ipmi_watchdog has
+  // that feature, but reports no options.
   watchdog_info info{};
-  const bool has_magic_close =
-      ioctl(fd, WDIOC_GETSUPPORT, &info) == 0 && (info.options & WDIOF_MAGICCLOSE) != 0;
+  const bool has_info = ioctl(fd, WDIOC_GETSUPPORT, &info) == 0;
+  const bool is_ipmi = std::memcmp(info.identity, "IPMI", sizeof "IPMI") == 0;
+  const bool has_magic_close = has_info && ((info.options & WDIOF_MAGICCLOSE) != 0 || is_ipmi);
   return Armed{Duration::seconds(std::max(seconds, 1)), has_magic_close};
 }
 
