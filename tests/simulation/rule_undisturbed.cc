@@ -112,8 +112,15 @@ void UndisturbedRule::add_lasting_causes() {
       if (resource.is_wanted && !was_running(resource)) causes.resources.insert(resource.name);
     const bool is_starting = group.is_wanted && !was_running(group, group.owner);
     const bool is_retired = group.is_instance() && !group.is_wanted;
-    if (is_starting || is_retired || causes.nodes.contains(group.owner) || may_fail_over(group) ||
-        may_move_by_itself(group))
+    // A ban that is committed before the start is reported moves the group.
+    const bool is_banned_early =
+        std::ranges::any_of(
+            group.resources,
+            [owner = group.owner](const Resource& one) { return !one.permitted.contains(owner); }) &&
+        std::ranges::all_of(group.resources,
+                            [](const Resource& one) { return one.state == core::ResourceState::offline; });
+    if (is_starting || is_banned_early || is_retired || causes.nodes.contains(group.owner) ||
+        may_fail_over(group) || may_move_by_itself(group))
       causes.groups.insert(name);
     if (!group.leader.empty() && may_move_leader(group)) causes.groups.insert(services_.root(group).name);
   }
