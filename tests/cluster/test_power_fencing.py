@@ -20,6 +20,11 @@ def set_password(node, password):
     node.cli("cluster", "set", "--from-file", f"FenceSecrets={file}")
 
 
+def is_trusted(node, number):
+    stored = node.json("db", "get", f"nodes/{number}")
+    return bool(stored.get("FenceTrustedFor")) and not stored.get("FenceTestProblem")
+
+
 @contextlib.contextmanager
 def fenced(cluster):
     """Gives the BMCs by node name."""
@@ -31,6 +36,7 @@ def fenced(cluster):
         first.cli("cluster", "upgrade")
         first.cli("cluster", "set", "FenceAgents=fence_ipmilan", f"FenceOptions={','.join(options)}", "FenceTimeout=30")
         set_password(first, PASSWORD)
+        wait_for("all devices are trusted", lambda: all(is_trusted(first, number) for number in range(1, len(bmcs) + 1)), 60)
         yield bmcs
 
 
@@ -49,6 +55,11 @@ def test_a_group_whose_stop_fails_runs_elsewhere_without_a_person(monkeypatch):
         n1, n2, n3 = cluster.nodes
         n1.cli("group", "create", "healthy", "PreferredOwners=n1,n3")
         n1.cli("resource", "create", "sleeper", "--group", "healthy", "--type", "generic-program", "CommandLine=/bin/sleep 1000000")
+        stopped = cluster.folder / "stopped"
+        n1.cli("group", "create", "pinned")
+        n1.cli("resource", "create", "pinned", "--group", "pinned", "--type", "generic-program", "PossibleOwners=n1",
+               f"CommandLine=/bin/sh -c 'trap \"touch {stopped}; exit\" TERM; while sleep 0.2; do :; done'")
+        assert online_on(cluster, "pinned", n3) == "n1"
         assert online_on(cluster, "healthy", n3) == "n1" and n1.status()["quorum"]["owner"] == 1
         with fenced(cluster) as bmcs:
             stuck.script.write_text("exit 1")
@@ -60,7 +71,7 @@ def test_a_group_whose_stop_fails_runs_elsewhere_without_a_person(monkeypatch):
                 return found == ["n2"]
 
             wait_for("the group runs on n2", runs_elsewhere, 120)
-            assert [name for name, bmc in bmcs.items() if bmc.is_off] == ["n1"]
+            assert [name for name, bmc in bmcs.items() if bmc.is_off] == ["n1"] and stopped.exists()
             healthy = n3.json("group", "show", "healthy")
             assert (healthy["owner"], healthy["owner_cause"]) == ("n3", "planned")
             assert "node-fenced" in codes(n3) and not n3.status()["left"]
@@ -104,6 +115,8 @@ def test_the_check_tests_each_device_and_the_credentials_stay_secret():
 
         (bmcs["n2"].folder / "off").touch()  # as if the options named another machine
         assert power_findings(n1)[0] == ["The fence device of n2 reports that the power is off, but n2 is running"]
+        n1.cli("cluster", "set", "FenceTimeout=31")
+        wait_for("the trust ends", lambda: "fence-device" in codes(n1) and not is_trusted(n1, 2))
         (bmcs["n2"].folder / "off").unlink()
 
         exported = cluster.folder / "export.toml"
@@ -126,3 +139,13 @@ def test_the_check_tests_each_device_and_the_credentials_stay_secret():
             outputs |= {member.name: archive.extractfile(member).read().decode("latin-1") for member in archive if member.isfile()}
         outputs |= {"journal": n1.log.read_text(), "check": json.dumps(report), "apply": applied.stdout, "root's log": n1.cli("log").stdout}
         assert [name for name, text in outputs.items() if "MARKED" in text] == []
+
+
+def test_a_replaced_node_inherits_no_fence_device():
+    with Cluster(2) as cluster, fenced(cluster) as bmcs:
+        n1, n2 = cluster.nodes
+        n2.stop()
+        cluster.wait_members([n1])
+        n1.cli("--config", str(n1.config), "--yes", "node", "replace", "n2")
+        settings = n1.json("db", "get", "cluster")
+        assert settings["FenceAgents"] == ["n1:fence_ipmilan"] and f"n2:ipport={bmcs['n2'].port}" not in settings["FenceOptions"]

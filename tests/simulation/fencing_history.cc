@@ -58,7 +58,15 @@ class FencingHistory final : public Driver {
     command("CLUSTER_UPGRADE - -");
     if (random_.chance(65))
       command("CLUSTER_SET - - FenceAgents=fence_sim FenceTimeout=20 FenceOptions=" + plugs);
-    choose_switch_mode();
+    // A device that belongs to another machine reports "off" from the beginning.
+    if (random_.chance(15))
+      (void)world_.act("power-switch always-off");
+    else
+      choose_switch_mode();
+    command("GROUP_CREATE g3 -");
+    command(fmt::format(
+        "RESOURCE_CREATE p3 - Group=g3 Type=generic-program CommandLine=/bin/slow PossibleOwners=n{}",
+        any_node()));
     command("GROUP_CREATE g1 - AwaitReset=1");
     command("RESOURCE_CREATE a1 - Group=g1 Type=ocf-agent Agent=ocf:heartbeat:Dummy");
     command("GROUP_CREATE g2 -");

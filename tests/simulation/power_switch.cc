@@ -2,6 +2,7 @@
 
 #include "model/fencing/resets.h"
 #include "model/state/facts.h"
+#include "model/state/group_state.h"
 #include "model/state/node_maintenance.h"
 #include "simulation/world.h"
 
@@ -50,20 +51,26 @@ void PowerSwitch::check_start(int node, const std::string& what) {
 bool PowerSwitch::is_running(const Agent& agent) const {
   const core::Core* core = world_.service(agent.node).core();
   return core != nullptr && core->config().incarnation.value == agent.incarnation &&
-         newest_order_.at(agent.node) == agent.order;
+         newest_order_.at({agent.node, agent.is_test}) == agent.order;
 }
 
 void PowerSwitch::on_order(int node, const core::FenceOrder& order) {
-  newest_order_[node] = order.id;
+  newest_order_[{node, order.is_test}] = order.id;
   if (order.id == 0) return;
   const core::Core& core = *world_.service(node).core();
   const NodeId victim = core::node_named(core.tree(), order.device.node);
-  const Agent agent{node, static_cast<int>(victim.value), core.config().incarnation.value, order.id,
-                    core.tree().get(core::node_path(victim), core::node::Joins)};
+  const Agent agent{node,
+                    static_cast<int>(victim.value),
+                    core.config().incarnation.value,
+                    order.id,
+                    core.tree().get(core::node_path(victim), core::node::Joins),
+                    order.is_test};
   const bool is_off = order.action == core::FenceAction::off;
   if (is_off) check_order(agent);
   if (mode_ == "hangs") return;
-  world_.time().after(up_to(mode_ == "slow" ? 15'000 : 300), [this, agent, is_off] {
+  const Duration takes = order.is_test ? Duration::milliseconds(mode_ == "slow" ? 8000 : 20)
+                                       : up_to(mode_ == "slow" ? 15'000 : 300);
+  world_.time().after(takes, [this, agent, is_off] {
     if (!is_running(agent)) return;
     if (mode_ == "fails" || agent.victim > world_.nodes()) return finish(agent, core::Power::unknown);
     if (mode_ == "always-off" || (is_off && mode_ == "ignores-off")) return finish(agent, core::Power::off);
@@ -84,10 +91,16 @@ void PowerSwitch::check_order(const Agent& agent) {
   require(world_.machine(agent.node).clock() < core.membership().lease_until(), "without a lease");
   require(core::fence_state_of(tree, victim) == core::fence_state::requested, "without a committed request");
   require(!core::in_maintenance(tree, victim), "in maintenance");
+  const bool is_upgraded = tree.get("cluster", core::cluster::FunctionalLevel) >= 5;
+  require(!is_upgraded || seen_on_.contains(agent.victim), "with a device that has never reported \"on\"");
   if (!core.membership().view().set().contains(victim)) return;
   for (const auto& name : tree.children("groups"))
-    if (const auto group = core::failover::read_group(tree, name); group.owner == victim && !group.stuck())
+    if (const auto group = core::failover::read_group(tree, name); group.owner == victim && !group.stuck()) {
       require(!group.moving(), fmt::format("while group '{}' is still moving away", name));
+      for (const auto& resource : tree.resources_of(name))
+        require(!is_upgraded || core::resource_state(tree, resource) != core::ResourceState::online,
+                fmt::format("before resource '{}' has stopped", resource));
+    }
 }
 
 // A stopped holdfastd cannot kill its agent.
@@ -120,10 +133,11 @@ void PowerSwitch::send_off(const Agent& agent) {
 }
 
 void PowerSwitch::finish(const Agent& agent, core::Power power) {
+  if (power == core::Power::on) seen_on_.insert(agent.victim);
   if (is_running(agent))
     world_.service(agent.node)
-        .deliver(core::FenceAgentFinished{agent.order, power,
-                                          power == core::Power::unknown ? "exits with status 1" : ""});
+        .deliver(core::FenceAgentFinished{
+            agent.order, power, power == core::Power::unknown ? "exits with status 1" : "", agent.is_test});
 }
 
 }  // namespace holdfast::sim

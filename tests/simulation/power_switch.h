@@ -3,6 +3,7 @@
 
 #include <istream>
 #include <map>
+#include <set>
 #include <string>
 
 #include "base/tests/random.h"
@@ -29,6 +30,7 @@ class PowerSwitch {
     int node = 0, victim = 0;
     uint64_t incarnation = 0, order = 0;
     uint64_t joins = 0;  // of the victim
+    bool is_test = false;
   };
   bool is_running(const Agent& agent) const;
   void check_order(const Agent& agent);
@@ -40,8 +42,9 @@ class PowerSwitch {
   World& world_;
   Random random_;
   std::string mode_ = "works";
-  std::map<int, uint64_t> newest_order_;  // by node
-  std::multimap<int, int> in_flight_;     // commands that the switch has accepted: sender and victim
+  std::map<std::pair<int, bool>, uint64_t> newest_order_;  // by node and `is_test`
+  std::set<int> seen_on_;                                  // The switch has reported "on" for these machines.
+  std::multimap<int, int> in_flight_;  // commands that the switch has accepted: sender and victim
   bool is_healed_ = false;
 };
 

@@ -44,10 +44,17 @@ void test_owner_fence_device(const core::Tree& tree, const std::string& group, N
   const core::Tree::Key& key = tree.key(core::group_path(group));
   const NodeId owner{key.get(core::group::Owner)};
   if (!key.get(core::group::AwaitReset) || owner.is_none() || owner == self) return;
-  for (const auto& test : test_fence_devices(tree, NodeSet::of(owner), limit))
-    if (!test.error().empty())
+  const auto tests = test_fence_devices(tree, NodeSet::of(owner), limit);
+  if (tests.empty() && core::needs_fence_trust(tree) && key.get(core::group::CausesFence) &&
+      !tree.get("cluster", core::cluster::FenceAgents).empty())
+    problems->push_back({"", fmt::format("Cannot fence the owner {}: FenceAgents has no agent for it",
+                                         core::node_name(tree, owner))});
+  for (const auto& test : tests)
+    if (!test.error().empty() || test.is_off())
       problems->push_back(
-          {"", fmt::format("Cannot use the fence device of {}: {}", test.node(), test.error())});
+          {"", fmt::format(
+                   "Cannot use the fence device of {}: {}", test.node(),
+                   test.is_off() ? "the device reports that the power of the owner is off" : test.error())});
 }
 
 }  // namespace

@@ -116,7 +116,7 @@ class Core : private QuorumEvents,
   void handle(const Planned& e) { api_handler_.on_planned(e); }
   void handle(const ConnectivityProbed& e) { connectivity_.on_probed(e, now_); }
   void handle(const HealthChecked& e) { connectivity_.on_health_checked(e, now_); }
-  void handle(const FenceAgentFinished& e) { fencing_.power().on_agent_finished(e, now_); }
+  void handle(const FenceAgentFinished& e) { fencing_.on_agent_finished(e, now_); }
   void learn_roster(NodeId from, const wire::Roster& roster);
   void run_timers();
   std::optional<uint64_t> logged() const;

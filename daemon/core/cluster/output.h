@@ -102,7 +102,7 @@ struct Output {
   std::optional<std::set<std::string>> monitors;  // The wanted separate monitors, if changed.
   std::vector<monitor::ToMonitor> monitor;        // Grants go to all monitors, and an order to the named one.
   std::vector<FileOrder> files;                   // Orders for checkpointed files.
-  std::optional<FenceOrder> fence;
+  std::vector<FenceOrder> fence;
   // answers
   std::vector<Answer> answers;
   std::vector<api::Event> events;

@@ -46,6 +46,27 @@ Status Planner::check_fencing_property(const Property& property, const Value& va
       "Set [watchdog] in /etc/holdfast/holdfast.toml and restart holdfastd, or move the group first");
 }
 
+// The settings describe the machine of an evicted node, so its successor must not inherit them.
+void Planner::forget_fence_settings(const std::string& node) {
+  for (const auto& field : {cluster::FenceAgents, cluster::FenceOptions, cluster::FenceSecrets}) {
+    rely_on("cluster", field);
+    const auto items = fence_items_without(tree_, field, node);
+    if (items.size() == tree_.get("cluster", field).size()) continue;
+    put("cluster", field, items);
+  }
+}
+
+// Without its own options, an agent for all nodes would address the wrong machine.
+void Planner::exclude_from_fencing(const std::string& node) {
+  if (tree_.get("cluster", cluster::FenceAgents).empty()) return;
+  rely_on("cluster", cluster::FenceAgents);
+  put("cluster", cluster::FenceAgents, fence_agents_by_node(tree_));
+  add_remark(
+      fmt::format("{0} has no fence device. Add items with the prefix '{0}:' to FenceAgents, FenceOptions "
+                  "and FenceSecrets",
+                  node));
+}
+
 // The promise belongs to the group, so a resource that leaves the group would start elsewhere without a wait.
 Status Planner::check_no_reset_wait(const std::string& group) const {
   const NodeId owner{tree_.get(group_path(group), group::Owner)};

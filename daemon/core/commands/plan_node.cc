@@ -88,6 +88,7 @@ Status Planner::node_add() {
   if (const api::Property* p = given(node::Description))
     RETURN_IF_ERROR(set_property(Scope::node, {}, key, *p));
   take_former_places(NodeId{id});
+  if (last_evictions(tree_).contains(object_)) exclude_from_fencing(object_);
   plan_.text = std::to_string(id);
   return {};
 }
@@ -312,6 +313,7 @@ Status Planner::node_evict() {
   rely_on(node.key, node::FormerFingerprints);
   const auto places = places_of(node);
   RETURN_IF_ERROR(forget_in_lists(node));
+  forget_fence_settings(node.name);
   for (const auto& instance : instances) failover::remove_instance(tree_, instance, &edit_);
   edit_.remove(node.key);
   // A node that never joined has no certificate, but lists may name it.

@@ -65,6 +65,8 @@ class Planner {
   // plan_fencing.cc
   Status node_confirm_off();
   Status check_fencing_property(const Property& property, const Value& value) const;
+  void forget_fence_settings(const std::string& node);
+  void exclude_from_fencing(const std::string& node);
   Status check_no_reset_wait(const std::string& group) const;
   // plan_group.cc
   Status group_create();

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "core/failover/placement/placement_snapshot.h"
+#include "core/failover/placement/policy.h"
 #include "model/fencing/fence_device.h"
 #include "model/fencing/resets.h"
 #include "model/state/facts.h"
@@ -61,14 +62,14 @@ FenceNeed fence_need(const Tree& tree, NodeSet members, NodeId node, uint64_t wa
     const Tree::Key& key = tree.key(group_path(name));
     if (is_member && (key.get(group::Owner) != node.value || !key.get(group::Failed))) continue;
     const auto group = failover::read_group(tree, name);
-    if (group.maintenance || !is_blocked_by(tree, group, node, is_member) ||
+    if (group.maintenance || !key.get(group::CausesFence) || !is_blocked_by(tree, group, node, is_member) ||
         !failover::wanted_online(tree, group, tree.resources_of(name)))
       continue;
     if (!snapshot) snapshot.emplace(tree, members, wall_ms, nullptr);
     if (has_other_node(tree, *snapshot, name, node)) need.groups.push_back(name);
   }
   if (need.groups.empty()) return need;
-  if (const auto device = fence_device_of(tree, node); !device)
+  if (const auto device = trusted_fence_device(tree, node); !device)
     need.refusal = device.error().message;
   else if (in_maintenance(tree, node) || tree.get(node_path(node), node::MaintenanceAsked) != 0)
     need.refusal = "the node is in maintenance";
@@ -77,12 +78,13 @@ FenceNeed fence_need(const Tree& tree, NodeSet members, NodeId node, uint64_t wa
   return need;
 }
 
-bool has_movable_group(const Tree& tree, NodeSet members, NodeId node, uint64_t wall_ms) {
+bool has_group_to_evacuate(const Tree& tree, NodeSet members, NodeId node, uint64_t wall_ms) {
   const PlacementSnapshot snapshot(tree, members, wall_ms, {});
   return std::ranges::any_of(tree.children("groups"), [&](const std::string& name) {
     const auto group = failover::read_group(tree, name);
     return group.owner == node && !group.stuck() &&
-           (group.moving() || (group.move_failed_on.empty() && has_other_node(tree, snapshot, name, node)));
+           (group.moving() || (stops_its_groups(tree, node) && failover::is_running(tree, name, members)) ||
+            (group.move_failed_on.empty() && has_other_node(tree, snapshot, name, node)));
   });
 }
 

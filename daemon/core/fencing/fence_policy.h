@@ -18,7 +18,7 @@ struct FenceNeed {
 };
 
 FenceNeed fence_need(const Tree& tree, NodeSet members, NodeId node, uint64_t wall_ms);
-// True while a healthy group of the node is moving, or could move.
-bool has_movable_group(const Tree& tree, NodeSet members, NodeId node, uint64_t wall_ms);
+// True while a healthy group of the node has yet to move or to stop.
+bool has_group_to_evacuate(const Tree& tree, NodeSet members, NodeId node, uint64_t wall_ms);
 
 }  // namespace holdfast::core

@@ -15,7 +15,7 @@ namespace {
 
 std::string fence_request_text(const NodeRecord& node, bool is_member) {
   return fmt::format("node '{}' is being fenced{}", node.name,
-                     is_member ? " for a failed stop. Its other groups move away first" : "");
+                     is_member ? " for a failed stop. Its other groups move away or stop first" : "");
 }
 
 std::string fence_failure_text(const Tree& tree, const NodeRecord& node) {
@@ -39,6 +39,21 @@ void warn_of_too_few_watchdogs(const Tree& tree, api::Status* status) {
   });
 }
 
+// A device that has not been tested yet is no problem, because the test takes seconds.
+void warn_of_fence_device(const Tree& tree, const NodeRecord& node, api::Status* status) {
+  const auto device = fence_device_of(tree, node.id);
+  const std::string problem = tree.get(node.key, node::FenceTestProblem);
+  if (!device && device.error().code != ErrorCode::not_found)
+    warn(status, warning::fence_device, {.node = node.name},
+         fmt::format("node '{}' cannot be fenced: {}", node.name, device.error().text()));
+  else if (device && !problem.empty())
+    warn(status, warning::fence_device, {.node = node.name},
+         fmt::format("the fence device of node '{}' {}. {}Check FenceOptions and FenceSecrets with: holdfast "
+                     "cluster check",
+                     node.name, problem,
+                     trusted_fence_device(tree, node.id) ? "" : "Holdfast does not use the device. "));
+}
+
 }  // namespace
 
 void warn_of_fencing(const Tree& tree, NodeSet members, api::Status* status) {
@@ -53,7 +68,14 @@ void warn_of_fencing(const Tree& tree, NodeSet members, api::Status* status) {
       warn(status, warning::node_fenced, {.node = node.name},
            fmt::format("node '{}' was powered off by its fence agent. Switch it on to let it rejoin",
                        node.name));
+    warn_of_fence_device(tree, node, status);
   }
+  if (const auto names = exposed_fence_credentials(tree); !names.empty())
+    warn(status, warning::fence_device, {},
+         fmt::format(
+             "FenceOptions contains the credentials {}, which earlier releases showed to all users. Change "
+             "them, and move them to FenceSecrets",
+             objects::quoted_list(names)));
   warn_of_too_few_watchdogs(tree, status);
 }
 
@@ -84,12 +106,14 @@ void suppose_resets(const Tree& tree, NodeSet members, Edit* edit) {
 void warn_of_reset_waits(const Tree& tree, NodeSet members, api::Forecast* forecast) {
   for (const NodeId node : node_ids(tree) - members) {
     if (in_maintenance(tree, node)) continue;
-    const bool has_device = fence_device_of(tree, node).has_value();
+    const bool has_device = trusted_fence_device(tree, node).has_value();
     for (const auto& group : groups_promised_by(tree, node))
       forecast->add_warnings(fmt::format("group '{}' first waits about {} s for the watchdog to reset '{}'{}",
                                          group, (reset_wait_of(tree, group).ms() + 999) / 1000,
                                          node_name(tree, node),
-                                         has_device ? ", or until the fence agent has powered it off" : ""));
+                                         has_device && tree.get(group_path(group), group::CausesFence)
+                                             ? ", or until the fence agent has powered it off"
+                                             : ""));
   }
 }
 

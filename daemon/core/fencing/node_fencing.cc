@@ -20,6 +20,7 @@ void NodeFencing::track(const std::string& group) {
 void NodeFencing::look_again() {
   promises_.look_again();
   waits_.look_again();
+  trust_.look_again();
   power_.look_again();
 }
 
@@ -43,10 +44,16 @@ void NodeFencing::on_committed(const std::vector<ChangeNotice>& notices) {
   }
 }
 
+void NodeFencing::on_agent_finished(const FenceAgentFinished& result, Instant now) {
+  if (result.is_test) return trust_.on_agent_finished(result, now);
+  power_.on_agent_finished(result, now);
+}
+
 void NodeFencing::on_time(Instant now) {
   if (host_.has_lease()) {
     promises_.on_time(groups_, now);
     waits_.on_time(groups_, now);
+    trust_.on_time(now);
   }
   power_.on_time(now);
 }
@@ -54,7 +61,8 @@ void NodeFencing::on_time(Instant now) {
 // A heartbeat renews the lease, and causes a step.
 Instant NodeFencing::next_deadline() const {
   if (!host_.has_lease()) return Instant::infinite();
-  return std::min({promises_.next_deadline(), waits_.next_deadline(), power_.next_deadline()});
+  return std::min(
+      {promises_.next_deadline(), waits_.next_deadline(), trust_.next_deadline(), power_.next_deadline()});
 }
 
 }  // namespace holdfast::core

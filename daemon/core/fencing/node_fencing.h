@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "core/fencing/fence_trust.h"
 #include "core/fencing/power_fencing.h"
 #include "core/fencing/reset_promises.h"
 #include "core/fencing/reset_waits.h"
@@ -19,11 +20,13 @@ class NodeFencing {
       : host_(host),
         promises_(host, has_watchdog, std::move(callbacks)),
         waits_(host),
+        trust_(host, order),
         power_(host, std::move(order)) {}
 
   void on_view(NodeSet members);
   void on_ready();
   void on_committed(const std::vector<ChangeNotice>& notices);
+  void on_agent_finished(const FenceAgentFinished& result, Instant now);
   void on_time(Instant now);
   Instant next_deadline() const;
 
@@ -38,6 +41,7 @@ class NodeFencing {
   FailoverHost& host_;
   ResetPromises promises_;
   ResetWaits waits_;
+  FenceTrust trust_;
   PowerFencing power_;
   std::set<std::string> groups_;  // with AwaitReset or a promise, so that other groups cost no time
 };

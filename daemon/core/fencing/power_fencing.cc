@@ -100,7 +100,8 @@ void PowerFencing::evaluate_node(NodeId node, bool may_fence, Instant now) {
   if (!need.is_due() && !has_just_left) {
     needed_since_.erase(node);
     if (is_running) cancel();
-    if (!stored.empty()) withdraw(node, now);
+    // A failure stays visible while the node blocks a group.
+    if (!stored.empty() && (stored != fence_state::failed || need.groups.empty())) withdraw(node, now);
     return;
   }
   if (is_running) return continue_run(now);
@@ -114,7 +115,7 @@ void PowerFencing::evaluate_node(NodeId node, bool may_fence, Instant now) {
                                objects::quoted_list(need.groups)),
                    now);
   }
-  if (is_member && has_movable_group(tree, host_.members(), node, host_.wall_time_ms()) &&
+  if (is_member && has_group_to_evacuate(tree, host_.members(), node, host_.wall_time_ms()) &&
       waits_until(since + cluster_seconds(tree, cluster::ShutdownTimeoutInMinutes) * 60, now))
     return;
   if (run_) return;
@@ -199,6 +200,7 @@ void PowerFencing::continue_run(Instant now) {
       if (host_.members().contains(run_->victim)) {
         if (waits_until(run_->deadline, now)) return;
         run_->step = Run::Step::failed;
+        run_->is_contradicted = true;
         run_->problem = "the fence agent reports that the power is off, but the node still sends heartbeats";
       }
       return record_result(now);
@@ -208,7 +210,7 @@ void PowerFencing::continue_run(Instant now) {
 }
 
 void PowerFencing::start_agent(FenceAction action, Instant now) {
-  auto device = fence_device_of(host_.database(), run_->victim);
+  auto device = trusted_fence_device(host_.database(), run_->victim);
   if (!device) return fail_attempt(device.error().message, now);
   run_->step = action == FenceAction::off ? Run::Step::off : Run::Step::status;
   run_->deadline = now + device->timeout + report_slack;
@@ -255,6 +257,9 @@ void PowerFencing::record_result(Instant now) {
     require_same_incarnation(tree, victim, &edit);
     end_fence_drain(tree, victim, &edit);
     edit.set(key, node::FenceState, std::string(state)).set(key, node::FenceProblem, cause);
+    if (run_->is_contradicted && needs_fence_trust(tree))  // F8
+      edit.unset(key, node::FenceTrustedFor)
+          .set(key, node::FenceTestProblem, std::string(fence_device_reports_off));
   }
   propose(
       edit, fmt::format("{} node '{}': {}", is_off ? "fenced" : "cannot fence", name, cause), now,

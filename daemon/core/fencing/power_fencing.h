@@ -37,6 +37,7 @@ class PowerFencing : public FencingTask {
     Instant deadline;    // of the step
     uint64_t order = 0;  // of the running agent, or 0
     int failures = 0;
+    bool is_contradicted = false;  // by the heartbeats of the victim
     std::string problem;
   };
 

@@ -21,6 +21,7 @@ inline constexpr const char* cluster_shutdown = "cluster-shutdown";
 inline constexpr const char* connectivity_lost = "connectivity-lost";
 inline constexpr const char* disk_unclear = "disk-unclear";
 inline constexpr const char* failback_window_incomplete = "failback-window-incomplete";
+inline constexpr const char* fence_device = "fence-device";
 inline constexpr const char* fence_failed = "fence-failed";
 inline constexpr const char* fence_pending = "fence-pending";
 inline constexpr const char* files_unsaved = "files-unsaved";

@@ -48,35 +48,44 @@ FenceDevice read_fence_device(const Tree& tree, const std::string& node) {
 }
 
 // These return a predicate, or an empty string for a valid item.
-std::string fence_agent_problem(const std::string& agent) {
+std::string fence_agent_problem(const std::string& agent, bool is_new) {
   if (!agent.starts_with('/') && !(agent.starts_with("fence_") && is_alphanumeric(agent, "_-")))
     return "is neither an agent name such as fence_ipmilan nor an absolute path";
-  constexpr std::string_view without_power[] = {"fence_scsi", "fence_mpath", "fence_kdump"};
-  return is_in(base_name(agent), without_power) ? "names an agent that does not switch the power" : "";
+  const bool was_refused = is_in(base_name(agent), Names{"fence_scsi", "fence_mpath", "fence_kdump"});
+  return was_refused || (is_new && !switches_power(agent)) ? "names an agent that does not switch the power"
+                                                           : "";
 }
 
-std::string fence_option_problem(const FenceItem& item, bool is_secret) {
+std::string fence_option_problem(const FenceItem& item, bool is_secret, bool is_new) {
   if (item.name.empty() || !is_alphanumeric(item.name, "_-")) return "is not NAME=VALUE or NODE:NAME=VALUE";
   if (item.value.find_first_of(std::string_view("\n\r\0", 3)) != std::string::npos) return "has a line break";
   if (same_letters(item.name, "action") || same_letters(item.name, "option"))
     return "sets the action, which holdfastd chooses";
   if (item.name == "missing_as_off" || item.name == "missing-as-off")
     return "would count an unknown machine as switched off";
-  return !is_secret && names_a_secret(item.name) ? "is a credential, which belongs in FenceSecrets" : "";
+  const bool is_credential = is_new ? is_fence_credential(item.name) : names_a_secret(item.name);
+  return !is_secret && is_credential ? "is a credential, which belongs in FenceSecrets" : "";
 }
 
 }  // namespace
 
-Status check_fence_setting(const Tree& tree, std::string_view name, const Value& value,
-                           bool nodes_must_exist) {
+bool switches_power(const std::string& agent) {
+  const std::string name = base_name(agent);
+  return !name.starts_with("fence_heuristics") &&
+         !is_in(name, Names{"fence_scsi", "fence_mpath", "fence_kdump", "fence_brocade", "fence_cisco_mds",
+                            "fence_ifmib", "fence_sanbox2", "fence_compute", "fence_evacuate",
+                            "fence_ack_manual", "fence_aws_vpc_net"});
+}
+
+Status check_fence_setting(const Tree& tree, std::string_view name, const Value& value, bool is_new) {
   const bool is_agent = name == cluster::FenceAgents;
   if (!is_agent && name != cluster::FenceOptions && name != cluster::FenceSecrets) return {};
   std::set<std::pair<std::string, std::string>> seen;
   for (const auto& text : value.list().items()) {
     const FenceItem item = parse_fence_item(text, is_agent);
-    std::string problem = is_agent ? fence_agent_problem(item.value)
-                                   : fence_option_problem(item, name == cluster::FenceSecrets);
-    if (problem.empty() && nodes_must_exist && !item.node.empty() && node_named(tree, item.node).is_none())
+    std::string problem = is_agent ? fence_agent_problem(item.value, is_new)
+                                   : fence_option_problem(item, name == cluster::FenceSecrets, is_new);
+    if (problem.empty() && is_new && !item.node.empty() && node_named(tree, item.node).is_none())
       problem = fmt::format("names the unknown node '{}'", in_one_line(item.node));
     if (problem.empty() && seen.contains({item.node, item.name})) problem = "repeats an earlier item";
     if (!problem.empty())
@@ -96,6 +105,10 @@ Result<FenceDevice> fence_device_of(const Tree& tree, NodeId node) {
   for (const auto name : Names{cluster::FenceAgents, cluster::FenceOptions, cluster::FenceSecrets})
     if (const Value* value = tree.find_value("cluster", name))
       RETURN_IF_ERROR(check_fence_setting(tree, name, *value, false));
+  if (!switches_power(device.agent))
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("the agent {} does not switch the power", in_one_line(device.agent)), 0,
+                "Set FenceAgents to an agent that does");
   // The agent would switch off one machine, and confirm that for either node.
   for (const auto& other : all_nodes(tree)) {
     if (other.id == node) continue;
@@ -108,6 +121,50 @@ Result<FenceDevice> fence_device_of(const Tree& tree, NodeId node) {
                       device.node));
   }
   return device;
+}
+
+std::vector<std::string> fence_wiring(const FenceDevice& device) {
+  std::vector<std::string> wiring{device.agent};
+  for (const auto& [name, value] : device.options)
+    if (!is_fence_credential(name)) wiring.push_back(fmt::format("{}={}", name, value));
+  return wiring;
+}
+
+bool needs_fence_trust(const Tree& tree) {
+  return tree.get("cluster", cluster::FunctionalLevel) >= level_of_fence_trust;
+}
+
+Result<FenceDevice> trusted_fence_device(const Tree& tree, NodeId node) {
+  HOLDFAST_TRY(FenceDevice device, fence_device_of(tree, node));
+  const Tree::Key& key = tree.key(node_path(node));
+  if (!needs_fence_trust(tree) || key.get(node::FenceTrustedFor) == fence_wiring(device)) return device;
+  const std::string problem = key.get(node::FenceTestProblem);
+  return fail(
+      ErrorCode::permission,
+      "the fence device " + (problem.empty() ? "has not yet reported that the running node is on" : problem));
+}
+
+std::vector<std::string> exposed_fence_credentials(const Tree& tree) {
+  std::set<std::string> names;
+  for (const auto& text : tree.get("cluster", cluster::FenceOptions))
+    if (const FenceItem item = parse_fence_item(text, false); is_fence_credential(item.name))
+      names.insert(item.name);
+  return {names.begin(), names.end()};
+}
+
+std::vector<std::string> fence_items_without(const Tree& tree, const ListField& field,
+                                             const std::string& node) {
+  auto items = tree.get("cluster", field);
+  std::erase_if(items, [&](const std::string& text) { return parse_fence_item(text, true).node == node; });
+  return items;
+}
+
+std::vector<std::string> fence_agents_by_node(const Tree& tree) {
+  std::vector<std::string> items;
+  for (const auto& node : all_nodes(tree))
+    if (const std::string agent = read_fence_device(tree, node.name).agent; !agent.empty())
+      items.push_back(node.name + ":" + agent);
+  return items;
 }
 
 }  // namespace holdfast::core

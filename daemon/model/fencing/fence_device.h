@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/error.h"
 #include "base/ids.h"
@@ -18,24 +19,46 @@ struct FenceDevice {
   std::string agent;  // a program name such as fence_ipmilan, or an absolute path
   std::map<std::string, std::string> options, secrets;
   Duration timeout;  // of one run of the agent
+  bool operator==(const FenceDevice&) const = default;
 };
+
+// False for the standard agents that only block a disk or a switch port, or only observe a node.
+bool switches_power(const std::string& agent);
 
 // Fails with `not_found` if the node has no agent, and with `invalid_argument` if its settings cannot be
 // used.
 Result<FenceDevice> fence_device_of(const Tree& tree, NodeId node);
 
-// Validates a new value of a cluster property, and accepts every property that is not about fencing. The
-// error never shows a value of FenceOptions or FenceSecrets.
-Status check_fence_setting(const Tree& tree, std::string_view name, const Value& value,
-                           bool nodes_must_exist);
+// Returns the settings that select the machine. They include no credential.
+std::vector<std::string> fence_wiring(const FenceDevice& device);
+bool needs_fence_trust(const Tree& tree);
+// A value of FenceTestProblem.
+inline constexpr const char* fence_device_reports_off =
+    "reports that the power is off while the node is running";
+// Like fence_device_of(), but fails with `permission` unless the device is trusted.
+Result<FenceDevice> trusted_fence_device(const Tree& tree, NodeId node);
+
+// Validates a value of a cluster property, and accepts every property that is not about fencing. Without
+// `is_new`, it accepts all values that a release has accepted. The error never shows a value of FenceOptions
+// or FenceSecrets.
+Status check_fence_setting(const Tree& tree, std::string_view name, const Value& value, bool is_new);
+// Returns the names of the credentials that an earlier release has accepted in FenceOptions.
+std::vector<std::string> exposed_fence_credentials(const Tree& tree);
+
+// Returns the items of a fence setting without those for `node`.
+std::vector<std::string> fence_items_without(const Tree& tree, const ListField& field,
+                                             const std::string& node);
+// Returns FenceAgents with an item for each present node in place of the item for all nodes.
+std::vector<std::string> fence_agents_by_node(const Tree& tree);
 
 enum class FenceAction : uint8_t { off, status };
 
-// Starts a run of an agent, and kills the previous run. An `id` of 0 only kills.
+// Starts a run of an agent, and kills the previous run with the same `is_test`. An `id` of 0 only kills.
 struct FenceOrder {
   uint64_t id = 0;
   FenceAction action = FenceAction::status;
   FenceDevice device;
+  bool is_test = false;
 };
 
 enum class Power : uint8_t { unknown, on, off };
@@ -44,6 +67,7 @@ struct FenceAgentFinished {
   uint64_t id = 0;
   Power power = Power::unknown;  // as the agent reports it
   std::string failure;           // a predicate such as "exits with status 1", if `power` is unknown
+  bool is_test = false;
 };
 
 }  // namespace holdfast::core

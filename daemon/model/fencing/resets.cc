@@ -38,6 +38,13 @@ bool is_recorded_as_off(const Tree& tree, NodeId node) {
   return state == fence_state::off || state == fence_state::confirmed;
 }
 
+bool stops_its_groups(const Tree& tree, NodeId node) {
+  const Tree::Key& key = tree.key(node_path(node));
+  return key.get(node::Stopping) ||
+         (key.get(node::FencedAsMember) && fence_state_of(tree, node) == fence_state::requested &&
+          tree.get("cluster", cluster::FunctionalLevel) >= level_of_fence_trust);
+}
+
 bool lacks_watchdog_for(const Tree& tree, std::string_view group, NodeId node) {
   return tree.get(group_path(group), group::AwaitReset) &&
          tree.get(node_path(node), node::WatchdogTimeout) == 0;

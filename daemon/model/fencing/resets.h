@@ -24,6 +24,8 @@ inline constexpr const char* confirmed = "confirmed";  // an administrator has c
 // Returns the FenceState of the node's last recorded incarnation, or an empty string.
 std::string fence_state_of(const Tree& tree, NodeId node);
 bool is_recorded_as_off(const Tree& tree, NodeId node);
+// True while the node stops all its groups, because holdfastd stops or the node is about to be powered off.
+bool stops_its_groups(const Tree& tree, NodeId node);
 
 // True if the group has AwaitReset, and the node has published no armed watchdog.
 bool lacks_watchdog_for(const Tree& tree, std::string_view group, NodeId node);

@@ -69,6 +69,9 @@ inline constexpr NumberField ConnectivityJoins{"ConnectivityJoins"};
 inline constexpr TextField FenceState{"FenceState"}, FenceProblem{"FenceProblem"};
 inline constexpr NumberField FenceJoins{"FenceJoins"}, ResetJoins{"ResetJoins"};
 inline constexpr FlagField FencedAsMember{"FencedAsMember"};
+// See core/fencing/fence_trust.h.
+inline constexpr ListField FenceTrustedFor{"FenceTrustedFor"};
+inline constexpr TextField FenceTestProblem{"FenceTestProblem"};
 }  // namespace node
 
 namespace revoked {

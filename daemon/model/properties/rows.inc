@@ -70,6 +70,7 @@ BOOLEAN(group, Parallel, false, "Whether one instance of the group runs on each 
 TEXT(group, HealthProgram, "", "Shell command that every possible owner runs as root. After three failures in a row, the group moves to a node where the command succeeds", .from_level(4))
 NUMBER(group, HealthInterval, 5, "Time between two runs of HealthProgram, and the timeout of each run", .range(1, 3600).in("s").from_level(4))
 BOOLEAN(group, AwaitReset, false, "Whether a failover waits until the watchdog has reset the old owner, or its power is confirmed off. Only nodes with an armed watchdog can own the group", .from_level(4))
+BOOLEAN(group, CausesFence, true, "Whether a node is powered off to free this group. If not, the group waits for the watchdog or for you", .from_level(5))
 NUMBER(group, ResiliencyPeriod, 0, "wait for an isolated owner", .in("s").left_out("an isolated node cannot write, so the cluster does not wait for it"))
 NUMBER(group, DefaultOwner, 0, "ID of the node that runs the group first if PreferredOwners is empty", .none().range(1, 64))
 

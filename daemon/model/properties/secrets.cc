@@ -26,6 +26,14 @@ std::string without_secrets(const std::string& text) {
   return text.substr(0, equals + 1) + std::string(secret_shown);
 }
 
+// Releases up to 0.3.0 accepted some credentials in FenceOptions. `item` is NAME=VALUE or NODE:NAME=VALUE.
+std::string without_fence_credential(const std::string& item) {
+  const size_t equals = item.find('=');
+  const std::string name = item.substr(0, equals);
+  if (equals == std::string::npos || !is_fence_credential(name.substr(name.find(':') + 1))) return item;
+  return name + "=" + std::string(secret_shown);
+}
+
 bool holds_mark(const std::string& text) {
   return text.find(secret_shown) != std::string::npos;
 }
@@ -42,7 +50,7 @@ std::vector<std::string> items_with_hidden_of(std::vector<std::string> now,
     }
     const auto meant =
         !holds_mark(item) ? now.end() : std::find_if(now.begin(), now.end(), [&](const auto& known) {
-          return without_secrets(known) == item;
+          return without_secrets(known) == item || without_fence_credential(known) == item;
         });
     out.push_back(meant == now.end() ? item : *meant);
     if (meant != now.end()) now.erase(meant);  // each item matches only once
@@ -59,6 +67,11 @@ Value hide_outside_parameters(std::string_view key, std::string_view name, const
   if (value.kind_case() == Value::KIND_NOT_SET) return value;
   if (key == "cluster" && name == cluster::FenceSecrets && !display(value).empty())
     return list_value({std::string(secret_shown)});
+  if (key == "cluster" && name == cluster::FenceOptions && value.has_list()) {
+    Value shown = value;
+    for (auto& item : *shown.mutable_list()->mutable_items()) item = without_fence_credential(item);
+    return shown;
+  }
   const bool recipient = key.starts_with("alerts/recipients/");
   if (recipient && name == "To" && public_address(value.text()) != value.text())
     return text_value(public_address(value.text()) + " " + std::string(secret_shown));
@@ -142,6 +155,12 @@ bool names_a_secret(std::string_view name) {
          std::any_of(std::begin(ends), std::end(ends), [&](auto end) { return small.ends_with(end); });
 }
 
+bool is_fence_credential(std::string_view name) {
+  return names_a_secret(name) ||
+         std::ranges::any_of(Names{"community", "pass", "key", "auth"},
+                             [&](std::string_view word) { return same_letters(name, word); });
+}
+
 Value for_everybody(std::string_view type, std::string_view name, const Value& value) {
   const Property* known = find_property(Scope::parameter, type, name);
   const bool secret = known != nullptr ? known->secret : names_a_secret(name);
@@ -165,8 +184,11 @@ Value for_everybody(const Tree& tree, std::string_view key, std::string_view nam
 
 void hide_secrets(api::Status* status) {
   for (auto& p : *status->mutable_cluster_properties())
-    if (p.name() == cluster::FenceSecrets && !p.list().empty())
-      *p.mutable_list() = list_value({std::string(secret_shown)}).list().items();
+    if (p.is_list())
+      *p.mutable_list() =
+          hide_outside_parameters("cluster", p.name(), list_value({p.list().begin(), p.list().end()}))
+              .list()
+              .items();
   for (auto& resource : *status->mutable_resources())
     for (auto& p : *resource.mutable_properties()) {
       const bool own = find_property(Scope::resource, {}, p.name()) != nullptr;
@@ -207,8 +229,9 @@ bool is_withheld(const Value& value) {
 
 std::vector<std::string> withheld_in(const Tree& tree) {
   std::vector<std::string> out;
-  if (is_withheld(list_value(tree.get("cluster", cluster::FenceSecrets))))
-    out.push_back(fmt::format("{} of the cluster", cluster::FenceSecrets.name));
+  for (const auto& field : {cluster::FenceOptions, cluster::FenceSecrets})
+    if (is_withheld(list_value(tree.get("cluster", field))))
+      out.push_back(fmt::format("{} of the cluster", field.name));
   for (const auto& resource : tree.children("resources"))
     for (const auto& [name, value] : tree.key(parameters_path(resource)).values)
       if (is_withheld(value)) out.push_back(name + " of " + resource);

@@ -55,6 +55,8 @@ bool is_node_state(std::string_view name) {
                           FenceProblem,
                           FenceJoins,
                           FencedAsMember,
+                          FenceTrustedFor,
+                          FenceTestProblem,
                           ResetJoins,
                           Fingerprint,
                           FormerFingerprints,

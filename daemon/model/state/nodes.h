@@ -13,6 +13,8 @@ namespace holdfast::core {
 
 // The functional level for AwaitReset and power fencing. Older nodes would take a group over without waiting.
 inline constexpr uint64_t level_of_node_fencing = 4;
+// From this level on, all nodes test the fence devices, and a node stops its groups before it is fenced.
+inline constexpr uint64_t level_of_fence_trust = 5;
 
 struct NodeRecord {
   NodeId id;

@@ -109,8 +109,7 @@ std::optional<PowerDevice> read_device(const Translation& t, Resource& resource)
   } else if (is_in(agent, core::Names{"fence_sbd", "external/sbd", "fence_watchdog"})) {
     entry.differ(
         "The quorum disk and the watchdog replace SBD. Arm the watchdog after you have stopped sbd.");
-  } else if (!agent.starts_with("fence_") || !is_alphanumeric(agent, "_-") || agent == "fence_kdump" ||
-             agent.starts_with("fence_heuristics")) {
+  } else if (!agent.starts_with("fence_") || !is_alphanumeric(agent, "_-") || !core::switches_power(agent)) {
     entry.lose("Holdfast runs only fence_* agents that switch the power.");
   } else {
     PowerDevice device{&entry, agent, {}, {}};
@@ -192,8 +191,7 @@ class FenceSettings {
     const auto members = t_.members.find(id);
     if (members == t_.members.end() || members->second.resources.empty()) return true;
     const std::string& agent = t_.resources[members->second.resources.front()].agent;
-    return !is_in(agent, core::Names{"fence_kdump", "fence_scsi", "fence_mpath"}) &&
-           !agent.starts_with("fence_heuristics");
+    return core::switches_power(agent);
   }
 
   void use(const PowerDevice& device, const std::string& node) {
@@ -202,9 +200,8 @@ class FenceSettings {
     agents_.push_back(node + ":" + device.agent);
     for (const auto& [name, value] : options) {
       if (!t_.cib.spend(1, name.size() + value.size())) return;
-      const bool is_secret =
-          core::names_a_secret(name) || is_in(name, core::Names{"community", "pass", "key", "auth"});
-      (is_secret ? secrets_ : options_).push_back(fmt::format("{}:{}={}", node, name, value));
+      (core::is_fence_credential(name) ? secrets_ : options_)
+          .push_back(fmt::format("{}:{}={}", node, name, value));
     }
     device.entry->take(fmt::format("Becomes the fence agent of {}.", node));
     device.entry->differ(

@@ -230,8 +230,21 @@ class RelationBuilder {
     }
   }
 
+  // In Pacemaker, a failed stop with on-fail=block leaves the node running.
+  void opt_out_of_fencing() {
+    for (Group& group : t_.groups)
+      for (const size_t index : group.resources)
+        for (const Operation& operation : t_.resources[index].operations)
+          if (operation.name == "stop" && value_of(operation.values, "on-fail") == "block") {
+            group.settings.set_number(property::CausesFence, 0);
+            t_.resources[index].entry->differ(fmt::format(
+                "on-fail=block applies to all of group {}, which never causes a fence.", group.name));
+          }
+  }
+
   void set_await_reset() {
     if (!t_.has_fencing) return;
+    opt_out_of_fencing();
     for (const Relation* relation : in_order({property::Requires}))
       if (t_.groups[relation->to].parallel)
         t_.groups[relation->from].has_unguarded_data |= t_.groups[relation->to].has_unguarded_data;

@@ -14,7 +14,7 @@ class FenceRunner {
   explicit FenceRunner(std::function<void(core::Event)> report) : report_(std::move(report)) {}
   FenceRunner(const FenceRunner&) = delete;
   FenceRunner& operator=(const FenceRunner&) = delete;
-  ~FenceRunner() { *wanted_ = 0; }
+  ~FenceRunner() { *wanted_ = *wanted_test_ = 0; }
 
   void execute(const core::FenceOrder& order);
 
@@ -22,6 +22,7 @@ class FenceRunner {
   const std::function<void(core::Event)> report_;
   // The id of the newest order. Every other run kills its agent.
   const std::shared_ptr<std::atomic<uint64_t>> wanted_ = std::make_shared<std::atomic<uint64_t>>(0);
+  const std::shared_ptr<std::atomic<uint64_t>> wanted_test_ = std::make_shared<std::atomic<uint64_t>>(0);
 };
 
 }  // namespace holdfast

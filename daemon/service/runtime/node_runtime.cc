@@ -155,7 +155,8 @@ void NodeRuntime::execute(core::Output& o) {
     monitors_->send(message);
   });
   each(o.files, [&](auto& order) { machine.keep_files(order); });
-  if (o.fence && alive()) machine.fence(*o.fence);
+  for (const auto& order : o.fence)
+    if (alive()) machine.fence(order);
   each(o.answers, [&](auto& answer) { clients.answer(answer.client, std::move(answer.response)); });
   if (o.set_aside && alive()) clients.set_aside(std::move(o.set_aside));
   // Questions must see the updates of this step.

@@ -6,6 +6,7 @@
 #include "core/explain/forecast.h"
 #include "core/status/status.h"
 #include "model/fencing/fence_device.h"
+#include "model/properties/fields.h"
 #include "model/properties/secrets.h"
 
 namespace holdfast::core {
@@ -61,6 +62,8 @@ TEST_F(Fencing, BadSettingsAreRefusedWithoutShowingTheirValues) {
     const char *name, *value, *cause;
   } cases[] = {{"FenceAgents", "reboot", "neither an agent name"},
                {"FenceAgents", "fence_scsi", "does not switch the power"},
+               {"FenceAgents", "fence_brocade", "does not switch the power"},
+               {"FenceOptions", "n1:community=hidden", "belongs in FenceSecrets"},
                {"FenceAgents", "n9:fence_ipmilan", "unknown node 'n9'"},
                {"FenceOptions", "password=hidden", "belongs in FenceSecrets"},
                {"FenceOptions", "action=reboot", "sets the action"},
@@ -89,6 +92,49 @@ TEST_F(Fencing, OnlyAdministratorsSeeTheCredentials) {
   fill_status(tree, NodeSet(7), NodeId{1}, NodeId{1}, true, &status);
   hide_secrets(&status);
   EXPECT_EQ(status.SerializeAsString().find("hidden"), std::string::npos);
+}
+
+TEST_F(Fencing, SettingsOfAReleaseStayButAreNotReliedOn) {
+  using Items = std::vector<std::string>;
+  const Items options{"n1:community=hidden", "n1:plug=1"};
+  testing_cluster::apply(tree, Edit()
+                                   .set("cluster", cluster::FenceAgents, Items{"n1:fence_ifmib"})
+                                   .set("cluster", cluster::FenceOptions, options)
+                                   .done());
+  EXPECT_THAT(why(), ::testing::HasSubstr("fence_ifmib does not switch the power"));
+  api::Status status;
+  fill_status(tree, NodeSet(7), NodeId{1}, NodeId{1}, true, &status);
+  hide_secrets(&status);
+  EXPECT_THAT(join(status.warnings()), ::testing::AllOf(::testing::HasSubstr("cannot be fenced"),
+                                                        ::testing::HasSubstr("'community'")));
+  EXPECT_EQ(status.SerializeAsString().find("hidden"), std::string::npos);
+  const Value shown = for_everybody(tree, "cluster", "FenceOptions", list_value(options));
+  EXPECT_TRUE(is_withheld(shown));
+  EXPECT_TRUE(same_value(with_hidden_of(list_value(options), shown), list_value(options)));
+}
+
+TEST_F(Fencing, TrustEndsWithTheWiringButNotWithThePassword) {
+  testing_cluster::apply(tree, Edit().set("cluster", cluster::FunctionalLevel, 5).done());
+  ASSERT_EQ(set("FenceAgents", "fence_apc"), "");
+  ASSERT_EQ(set("FenceOptions", "n1:plug=1,n2:plug=2"), "");
+  EXPECT_THAT(why(), ::testing::HasSubstr("has not yet reported"));
+  testing_cluster::apply(
+      tree, Edit()
+                .set("nodes/1", node::FenceTrustedFor, fence_wiring(fence_device_of(tree, NodeId{1}).value()))
+                .done());
+  ASSERT_EQ(set("FenceSecrets", "password=new"), "");
+  ASSERT_EQ(set("FenceOptions", "n1:plug=1,n2:plug=4"), "");
+  EXPECT_TRUE(trusted_fence_device(tree, NodeId{1}));
+  ASSERT_EQ(set("FenceOptions", "n1:plug=3,n2:plug=4"), "");
+  EXPECT_FALSE(trusted_fence_device(tree, NodeId{1}));
+}
+
+TEST_F(Fencing, AnEvictionDeletesTheSettingsOfTheNode) {
+  ASSERT_EQ(set("FenceAgents", "fence_apc,n2:fence_ilo"), "");
+  ASSERT_EQ(set("FenceOptions", "n1:plug=1,n2:plug=2,ip=a"), "");
+  ASSERT_EQ(refusal(Asked(Verb::NODE_EVICT, "n2"), NodeSet(5)), "");
+  EXPECT_THAT(tree.get("cluster", cluster::FenceAgents), ::testing::ElementsAre("fence_apc"));
+  EXPECT_THAT(tree.get("cluster", cluster::FenceOptions), ::testing::ElementsAre("n1:plug=1", "ip=a"));
 }
 
 TEST_F(Fencing, APreviewShowsTheWaitAndTheNextOwner) {

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/policy.h"
+#include "model/fencing/resets.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/disks.h"
@@ -166,7 +167,7 @@ void Executor::retire_if_replaced(const std::string& name, Local& local, Instant
 }
 
 bool Executor::is_stopping() const {
-  return stopping_ || host_.database().get(node_path(host_.self()), node::Stopping);
+  return stopping_ || stops_its_groups(host_.database(), host_.self());
 }
 
 // A stopping node keeps nothing online. Groups that cannot move are stopped in order.

@@ -5,6 +5,7 @@
 
 #include "model/fencing/resets.h"
 #include "model/properties/bounds.h"
+#include "model/relations/relations.h"
 #include "model/schema/objects.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
@@ -27,7 +28,7 @@ class Schedule {
     measured_ = measured_ && key.find(resource::OnlineMs) != nullptr;
     const auto facts = failover::read_resource(tree_, name);
     Duration begins = detection_max(timing_) + failover::read_group(tree_, facts.group).start_delay;
-    begins = begins + reset_wait_of(tree_, facts.group);
+    begins = std::max(begins + reset_wait_of(tree_, facts.group), awaited_until(facts.group));
     if (!failover::guarded(tree_, facts)) begins = std::max(begins, takeover_unguarded_from(timing_));
     if (failover::is_unfenced_mount(tree_, name))
       begins = std::max(begins, takeover_unguarded_from(timing_) + terminate_max);
@@ -37,9 +38,24 @@ class Schedule {
   }
 
  private:
+  // A group waits for its leader to get an owner, and for the required groups that fail together with it.
+  Duration awaited_until(const std::string& group) {
+    const auto [known, fresh] = awaited_until_.try_emplace(group);
+    if (!fresh) return known->second;
+    const Tree::Key& key = tree_.key(group_path(group));
+    Duration until;
+    if (!key.get(group::SameNodeAs).empty())
+      until = detection_max(timing_) + reset_wait_of(tree_, failover::leader_of(tree_, group));
+    for (const auto& other : failover::read_group(tree_, group).dependencies)
+      if (tree_.get(group_path(other), group::Owner) == key.get(group::Owner))
+        for (const auto& resource : tree_.resources_of(other))
+          until = std::max(until, online_after(resource));
+    return known->second = until;
+  }
+
   const Tree& tree_;
   const Timing& timing_;
-  std::map<std::string, Duration> online_after_;
+  std::map<std::string, Duration> online_after_, awaited_until_;
   bool measured_ = true;
 };
 

@@ -24,7 +24,7 @@ constexpr uint64_t hour_ms = 3'600'000;
 
 bool is_about_to_stop(const Tree& tree, const GroupFacts& group, NodeSet members, uint64_t wall_ms) {
   const Tree::Key& owner = tree.key(node_path(group.owner));
-  if (owner.get(node::Stopping)) return true;
+  if (stops_its_groups(tree, group.owner)) return true;
   if (group.maintenance || !members.contains(group.owner)) return false;
   if (group.moving() || group.failover_wanted()) return true;
   if (!owner.get(node::Draining) || !group.move_failed_on.empty()) return false;

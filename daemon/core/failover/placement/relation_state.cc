@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/failover/placement/policy.h"
+#include "model/fencing/resets.h"
 #include "model/relations/parallel.h"
 #include "model/state/group_state.h"
 #include "model/state/node_maintenance.h"
@@ -48,7 +49,7 @@ bool RelationState::serves(const GroupFacts& group) const {
 
 bool RelationState::will_stop(const std::string& group) {
   const GroupFacts facts = read_group(tree_, group);
-  if (tree_.get(node_path(facts.owner), node::Stopping)) return true;
+  if (stops_its_groups(tree_, facts.owner)) return true;
   if (facts.maintenance) return false;
   if (facts.moving() || facts.released() || facts.failover_wanted()) return true;
   const auto wanted = wanted_resources(tree_, facts);

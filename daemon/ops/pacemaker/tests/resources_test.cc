@@ -193,6 +193,12 @@ std::string ipmi(const std::string& id, const std::string& more) {
   return primitive(id, "stonith:fence_ipmilan", "ip=" + id + more);
 }
 
+TEST(Fencing, AnAgentThatBlocksASwitchPortIsNotTaken) {
+  const Imported result(
+      cib(dummies("app") + primitive("switch", "stonith:fence_brocade", "ip=a pcmk_host_map=n1:1")));
+  EXPECT_EQ(result.cluster("FenceAgents"), "");
+}
+
 TEST(Fencing, UnguardedDataAwaitsTheResetIfPacemakerFenced) {
   const auto resources =
       wrap("clone", "mounts", primitive("nfs", "Filesystem", "device=nas:/a directory=/a fstype=nfs")) +
