@@ -55,7 +55,7 @@ def test_the_connection_is_repeated_until_the_target_answers(cluster):
 
 def test_not_in_node_maintenance(cluster):
     (node,) = cluster.nodes
-    node.check(f"holdfast node maintenance {node.name} --for 10m", timeout=60)
+    node.check(f"holdfast --yes node maintenance {node.name} --for 10m", timeout=60)
     disconnect(cluster)
     time.sleep(FIRST_ATTEMPT)
     assert not has_disk(cluster)
