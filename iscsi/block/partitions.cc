@@ -172,11 +172,15 @@ int partition_meant(const std::string& text, const std::string& identity, const 
     if (const auto found = kernel_partition(name, sys))
       return leads_here(dev + "/" + found->disk) ? found->number : 0;
   }
-  // udev has no link to what a write gate covers.
-  const size_t mark = text.rfind(link_mark);
-  if (mark == std::string::npos) return 0;
-  const auto number = number_in(std::string_view(text).substr(mark + link_mark.size()));
-  return number && leads_here(text.substr(0, mark)) ? *number : 0;
+  // udev has no link to what a write gate covers, and the kernel does not know a partition that another node
+  // has created.
+  const size_t digits = text.find_last_not_of("0123456789") + 1;
+  const auto number = number_in(std::string_view(text).substr(digits));
+  const std::string stem = text.substr(0, digits);
+  for (const std::string_view mark : {link_mark, std::string_view("p"), std::string_view()})
+    if (number && stem.ends_with(mark) && leads_here(stem.substr(0, stem.size() - mark.size())))
+      return *number;
+  return 0;
 }
 
 std::string describe_content(const std::string& device, Duration limit) {

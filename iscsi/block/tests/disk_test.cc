@@ -222,6 +222,7 @@ TEST_F(Names, APartitionIsKnownByItsDisk) {
   EXPECT_EQ(meant(dev_ + "/sdd1", "naa.6002"), 0) << "of another disk";
   EXPECT_EQ(meant(dev_ + "/sdd", lun), 0) << "all of it";
   EXPECT_EQ(meant(dev_ + "/disk/by-id/wwn-0x" + digits + "-part12", lun), 12) << "udev has no link to it";
+  EXPECT_EQ(meant(dev_ + "/sdd2", lun), 2) << "another node has created it";
 }
 
 TEST(PartitionList, IsReadAsItWasWritten) {
