@@ -64,7 +64,9 @@ class Available(Rule):
         leader = config.leader(group)
         if leader == group or node in (now.group_nodes(leader) or {now.owner(leader)}):
             return all(config.wanted(name) <= self.running(now, name) for name in config.related(group, "SameNodeAs"))
-        # The leader moves for the sake of a follower.
+        # The leader moves for the sake of a follower. A running leader does so only if the follower has been online.
+        if now.group_nodes(leader) and not config.stored(f"groups/{group}", "HasRun"):
+            return False
         return all(self.suits(outcome, name, node) and not config.in_maintenance(name) and config.failover_threshold(name) > 0
                    for name in config.unit(group)) and not self.history.failures.exhausted[group] and not now.group_nodes(group)
 
