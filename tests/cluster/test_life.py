@@ -23,6 +23,6 @@ def test_a_script_violates_no_rule(script: pathlib.Path):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("script", sorted((ROOT / "tests/expected_failures").glob("*.life")), ids=lambda path: path.stem)
+@pytest.mark.parametrize("script", [pytest.param(path, id=path.stem) for path in sorted((ROOT / "tests/expected_failures").glob("*.life"))])
 def test_a_listed_script_still_fails(script: pathlib.Path):
     run(sys.executable, ROOT / "tests/life/expected_failures.py", script, timeout=None)
