@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "base/strings.h"
 #include "model/codes/released_text.h"
 #include "ops/session/resource_goals.h"
 
