@@ -1,8 +1,21 @@
 // The rules that move a running unit to a node that suits it better.
 #include "core/failover/scheduler/rules.h"
+#include "model/state/group_state.h"
+#include "model/state/supervised.h"
 #include "model/time/wall_time.h"
 
 namespace holdfast::core::rules {
+namespace {
+
+// Such a failure neither moves the group nor makes it Failed, so it can last forever.
+bool has_failed_in_place(const Tree& tree, const failover::GroupFacts& group) {
+  return std::ranges::any_of(tree.resources_of(group.name), [&](const std::string& name) {
+    return resource_state(tree, name) == ResourceState::failed &&
+           !failover::failure_moves_group(tree, group, failover::read_resource(tree, name));
+  });
+}
+
+}  // namespace
 
 bool make_room_for_follower(Subject& s) {
   if (s.links.followers.empty() || s.owner_leaves()) return false;
@@ -31,7 +44,8 @@ bool separate(Subject& s) {
     if (other.owner == s.group.owner &&
         failover::runs_as_wanted(s.tree, other, s.now.members, s.now.wall_ms)) {
       neighbour = name;
-    } else if (lasting_stop_cause(s.tree, name, s.now.members).empty()) {
+    } else if (lasting_stop_cause(s.tree, name, s.now.members).empty() &&
+               !has_failed_in_place(s.tree, other)) {
       s.wait(fmt::format(
           "node '{}' also has group '{}' (PreferApartFrom): the group stays until that group is online",
           s.owner_name(), name));
