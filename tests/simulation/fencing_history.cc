@@ -56,13 +56,12 @@ class FencingHistory final : public Driver {
     if (!world_.run_until([&] { return world_.together(); }, Duration::seconds(60)))
       return world_.fail("fencing: the nodes do not come together");
     command("CLUSTER_UPGRADE - -");
+    // A device that belongs to another machine reports "off" from the beginning.
+    const bool is_miswired = random_.chance(15);
+    if (is_miswired) (void)world_.act("power-switch always-off");
     if (random_.chance(65))
       command("CLUSTER_SET - - FenceAgents=fence_sim FenceTimeout=20 FenceOptions=" + plugs);
-    // A device that belongs to another machine reports "off" from the beginning.
-    if (random_.chance(15))
-      (void)world_.act("power-switch always-off");
-    else
-      choose_switch_mode();
+    if (!is_miswired) choose_switch_mode();
     command("GROUP_CREATE g3 -");
     command(fmt::format(
         "RESOURCE_CREATE p3 - Group=g3 Type=generic-program CommandLine=/bin/slow PossibleOwners=n{}",

@@ -57,9 +57,8 @@ Status Planner::check_not_the_only_copy() {
     return {};
   return refuse(
       ErrorCode::busy, fmt::format("the disk is the only complete half of mirror '{}'", mirror),
-      fmt::format(
-          "Wait until the other half is complete, add --force, or stop the group: holdfast group offline {}",
-          shell_word(key.get(resource::Group))));
+      fmt::format("Wait until the other half is complete, or stop the group: holdfast group offline {}",
+                  shell_word(key.get(resource::Group))));
 }
 
 // Checks the resource as it will be after the command.

@@ -148,6 +148,8 @@ constexpr FixedTime fixed[] = {
   {"restart_allowance", restart_allowance, "Minimum remaining maintenance time for a restart that keeps groups running", "daemon/core/cluster/core.cc"},
   {"reset_allowance", reset_allowance, "Part of reset_wait for the reset itself", "daemon/model/properties/bounds.h"},
   {"fence_member_after", fence_member_after, "How long a stop must keep failing before its node is fenced", "daemon/core/fencing/power_fencing.cc"},
+  {"fence_test_interval", fence_test_interval, "Pause between two tests of a fence device that reports \"on\"", "daemon/core/fencing/fence_trust.cc"},
+  {"fence_test_retry_after", fence_test_retry_after, "Pause after any other result of that test", "daemon/core/fencing/fence_trust.cc"},
   {"fence_retry_after", fence_retry_after, "Pause between the three attempts of a fence", "daemon/core/fencing/power_fencing.cc"},
   {"handover_max", handover_max, "Time for a running monitor to hand over to a restarted holdfastd", "daemon/service/monitors/adoption.cc"},
   {"hello_max", hello_max, "Time until a monitor without a connection from holdfastd exits", "daemon/monitor/main_loop.cc"},
