@@ -124,6 +124,8 @@ def services_run_elsewhere(command: Command, outcome: Outcome) -> Iterator[str]:
     after, config = outcome.after, outcome.after.config
     if "--force" in command.words or "--forget" in command.words or (command.verb == "node pause" and "--drain" not in command.words):
         return
+    if command.verb == "node stop" and command.node == command.target and config.stored("cluster", "DrainOnShutdown") == 0:
+        return  # The groups start only after the node that answers has left.
     for group in config.groups:
         if gives_way(after, group) or (config.is_parallel(group) and command.verb != "cluster patch"):
             continue

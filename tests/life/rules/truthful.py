@@ -79,6 +79,8 @@ class Truthful(Rule):
         """The preview assumes that every action succeeds, and includes moves that are minutes away."""
         config, failures = outcome.after.config, self.history.failures
         faults = any(node.unhealthy or node.cut_links or node.isolated for node in outcome.after.nodes.values())
+        # A repaired check counts as failed until its damping ends.
+        faults = faults or any(values.get("ConnectivityProblems") for values in outcome.before.config.database.values())
         later_moves = any(values.get("AutoFailbackType") or values.get("PreferApartFrom") for values in config.groups.values())
         failed = any(event.kind == "failed" for event in outcome.events) or any(failures.exhausted.values())
         return not (faults or later_moves or failed or any(command.status != 0 for command in outcome.step.commands))
