@@ -118,8 +118,9 @@ def is_refusal(command: Command, outcome: Outcome) -> bool:
         if command.verb in ("group online", "resource online"):
             group = command.target if command.verb == "group online" else config.group_of(command.target)
             faults = faults or any(not config.allows(name, node) for name in config.wanted(group) for node in outcome.after.group_nodes(group))
-            # The order also stands while a group of the same enforced class has the node.
-            faults = faults or "same anti-affinity class" in command.error.get("message", "") and config.stored("cluster", "ClusterEnforcedAntiAffinity")
+            # The order also stands while a group to which this group gives way has the node.
+            rivals = config.enforced_rivals(group) | set(config.related(config.leader(group), "ApartFrom"))
+            faults = faults or (bool(rivals) and "cannot start: " in command.error.get("message", ""))
         # These commands exit with 1 after their start only if a service has failed.
         all_or_nothing = len(outcome.step.commands) == 1 and command.verb in ("group move", "group restart", "resource restart")
         events = [event for event in outcome.events if not all_or_nothing or event.kind in ("failed", "killed")]
