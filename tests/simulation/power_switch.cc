@@ -98,7 +98,8 @@ void PowerSwitch::check_order(const Agent& agent) {
     if (const auto group = core::failover::read_group(tree, name); group.owner == victim && !group.stuck()) {
       require(!group.moving(), fmt::format("while group '{}' is still moving away", name));
       for (const auto& resource : tree.resources_of(name))
-        require(!is_upgraded || core::resource_state(tree, resource) != core::ResourceState::online,
+        require(!is_upgraded || is_in(core::resource_state(tree, resource),
+                                      std::array{core::ResourceState::offline, core::ResourceState::failed}),
                 fmt::format("before resource '{}' has stopped", resource));
     }
 }
