@@ -391,6 +391,11 @@ class Cluster:
         first.exec(str(first.build / "bin/holdfast"), "cluster", "create", "--name", "test", "--node", first.name,
                    "--address", f"a={first.address['a']}", "--address", f"b={first.address['b']}", "--quorum", self.target.url,
                    "--dir", str(first.folder / "etc"), "--no-start")
+        self.start_and_join()
+
+    def start_and_join(self) -> None:
+        """Starts n1, on which the cluster has been created, and joins the other nodes."""
+        first = self.nodes[0]
         first.localise()
         first.start()
         wait_for("n1 forms", first.is_member, 30)

@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 import uuid
 
-from hfcluster import Cluster, Node, run, wait_for
+from hfcluster import Cluster, Node, run
 from nvme_target import NAMESPACE_BYTES, OK, SUBSYSTEM, Choices, Command, NvmeTarget, identity
 
 QUORUM, DATA = "/dev/nvme0n1", "/dev/nvme0n2"
@@ -100,15 +100,9 @@ class NvmeCluster(Cluster):
         self.nvme = NvmeTarget(self.switch, self.folder / "driver.sock", self.choices)
         if not self.quorum:
             return
-        first = self.nodes[0]
-        created = first.create(QUORUM if self.quorum == "nvme" else self.target.url)
+        created = self.nodes[0].create(QUORUM if self.quorum == "nvme" else self.target.url)
         assert created.returncode == 0, created.stderr
-        first.localise()
-        first.start()
-        wait_for("n1 forms", first.is_member, 30)
-        for node in self.nodes[1:]:
-            self.join(node)
-        self.wait_members(self.nodes)
+        self.start_and_join()
 
     def start_disk(self) -> subprocess.CompletedProcess:
         """Starts the group "db" with the data disk on n1."""

@@ -37,6 +37,13 @@ def wait_for_more_preempts(c, count=2):
     wait_for("further preempts wait for the write", lambda: c.nvme.waiting_preempts >= wanted, 60)
 
 
+def confirm_and_form(c, node):
+    c.nvme.finish_write()
+    reserved = node.as_root("disk", "reserve", QUORUM)
+    assert reserved.returncode == 0, reserved.stderr
+    c.wait_members([node], 60)
+
+
 def superblock(c):
     return bytes(c.nvme.media[1][:4096])
 
@@ -136,9 +143,7 @@ def test_the_quorum_needs_confirmation_if_the_sender_of_the_preempt_is_gone():
         old.power_on()
         wait_for("the remedy is named", lambda: "holdfast disk reserve" in old.cli("cluster", "status", check=False).stdout, 90)
         assert superblock(c) == before
-        c.nvme.finish_write()
-        old.cli("--config", str(old.config), "disk", "reserve", "--yes", QUORUM)
-        c.wait_members([old], 60)
+        confirm_and_form(c, old)
 
 
 @pytest.mark.long
@@ -165,9 +170,7 @@ def test_a_fixed_host_id_needs_confirmation_after_an_interrupted_preempt():
         fail_during_a_log_write(c)
         wait_for("the remedy is named", lambda: "holdfast disk reserve" in new.log.read_text(), 60)
         assert superblock(c) == before
-        c.nvme.finish_write()
-        new.cli("--config", str(new.config), "disk", "reserve", "--yes", QUORUM)
-        c.wait_members([new], 60)
+        confirm_and_form(c, new)
 
 
 @pytest.mark.long
@@ -346,9 +349,7 @@ def test_disk_reserve_helps_before_cluster_upgrade(released):  # noqa: F811
         c.wait_members(c.nodes)
         fail_during_a_log_write(c)
         wait_for("the remedy is named", lambda: "holdfast disk reserve" in new.log.read_text(), 60)
-        c.nvme.finish_write()
-        assert new.as_root("disk", "reserve", QUORUM).returncode == 0
-        c.wait_members([new], 60)
+        confirm_and_form(c, new)
 
 
 @pytest.mark.long
