@@ -76,7 +76,7 @@ bool AvailableRule::could_run(const Group& group, int node) const {
       return std::ranges::any_of(group.resources, [&](const Resource& one) {
         return one.is_service && services_.runs(group, one, group.owner);
       });
-    if (&other == &services_.root(group) && other.has_dependencies) return true;
+    if (&other == &services_.root(group) && !other.dependencies.empty()) return true;
     return (&services_.root(other) == &services_.root(group) ||
             (other.apart_from == group.name && other.owner == node)) &&
            std::ranges::any_of(other.resources,
@@ -122,7 +122,7 @@ std::optional<AvailableRule::Remedy> AvailableRule::find_remedy(const Group& gro
 
 Duration AvailableRule::time_allowed(const Group& group, const Outage& outage, int node) const {
   Duration time = reaction_max;
-  if (group.has_dependencies) time = time + services_.dependency_timeout();
+  if (!group.dependencies.empty()) time = time + services_.dependency_timeout();
   if (!services_.root(group).preferred.empty()) time = time + services_.cold_start_wait();
   if (!outage.tried.contains(node)) return time;
   // Without RetryPeriodOnFailure the pauses double, so the next pause is as long as the outage so far.
@@ -229,8 +229,14 @@ bool FailbackRule::could_fail_back(const Group& group, int node) const {
     return false;
   return std::ranges::all_of(services_.groups(), [&](const auto& entry) {
     const Group& other = entry.second;
+    const auto is_awaited = [&](const std::string& name) {
+      const Group* first = services_.find_on(name, other.owner);
+      return first != nullptr &&
+             (services_.node_of(*first) == 0 || is_undecided(first) || has_failure(*first));
+    };
     if (&services_.root(other) == &group)
-      return services_.permits(other, node) && !services_.is_broken(other, node) && !has_failure(other);
+      return services_.permits(other, node) && !services_.is_broken(other, node) && !has_failure(other) &&
+             std::ranges::none_of(other.dependencies, is_awaited);
     const auto is_shared = [&](const std::string& name) { return is_in(name, group.classes); };
     return other.owner != node || (other.avoids != group.name && other.name != group.avoids &&
                                    std::ranges::none_of(other.classes, is_shared));

@@ -138,7 +138,7 @@ void UndisturbedRule::add_lasting_causes() {
 void UndisturbedRule::add_expired_agents(const Group& group, const Resource& resource) {
   const bool is_covered =
       services_.has_margin_for_regroup() && causes.nodes.size() < 2 && !causes.has_failure_in_new_view;
-  if (!causes.has_silent_node || is_covered) return;
+  if ((!causes.has_silent_node || is_covered) && services_.tolerates_late_heartbeat()) return;
   for (const Resource& other : group.resources)
     if (other.is_agent && (&other == &resource || resource.providers.contains(other.name))) {
       causes.resources.insert(other.name);

@@ -114,7 +114,7 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
   group.fails_back = key.number("AutoFailbackType") != 0;
   group.is_outside_failback_window = is_outside_failback_window(key);
   group.has_health_program = !key.text("HealthProgram").empty();
-  group.has_dependencies = !facts.dependencies.empty();
+  group.dependencies = facts.dependencies;
   group.owner = static_cast<int>(facts.owner.value);
   group.failovers = key.number("FailoverCount");
   for (const NodeId node : NodeSet(key.number("FailedOn")))
@@ -182,6 +182,9 @@ void Services::refresh() {
   drains_on_shutdown_ = tree.number("cluster", "DrainOnShutdown", 1) != 0;
   has_margin_for_regroup_ = tree.number("cluster", "LeaseMarginMs", 300) >=
                             tree.number("cluster", "HeartbeatIntervalMs", 100) + 180;
+  tolerates_late_heartbeat_ =
+      tree.number("cluster", "HeartbeatTimeoutMs", 1000) + tree.number("cluster", "LeaseMarginMs", 300) >=
+      5 * tree.number("cluster", "HeartbeatIntervalMs", 100);
   configured_nodes_ = static_cast<int>(tree.children("nodes").size());
   const auto seconds = [&](std::string_view name, uint64_t fallback) {
     return Duration::seconds(static_cast<int64_t>(tree.number("cluster", name, fallback)));

@@ -48,7 +48,8 @@ class Services {
     std::vector<std::string> required, classes, preferred;
     std::string leader, apart_from, avoids;
     std::optional<uint64_t> failover_threshold;
-    bool is_wanted = false, fails_back = false, has_health_program = false, has_dependencies = false;
+    bool is_wanted = false, fails_back = false, has_health_program = false;
+    std::vector<std::string> dependencies;
     bool is_outside_failback_window = false;  // on at least one wall clock
     int owner = 0;
     uint64_t generation = 0, failovers = 0, failbacks = 0, retries = 0;
@@ -91,6 +92,8 @@ class Services {
   bool drains_on_shutdown() const { return drains_on_shutdown_; }
   // False if the timing breaks the caution on LeaseMarginMs in docs/reference/TIMING.md.
   bool has_margin_for_regroup() const { return has_margin_for_regroup_; }
+  // False if the timing breaks the caution on late heartbeats in docs/reference/TIMING.md.
+  bool tolerates_late_heartbeat() const { return tolerates_late_heartbeat_; }
   // True until the members have exchanged heartbeats in their view.
   bool has_new_view() const { return world_.time().now() < view_seen_at_ + Duration::milliseconds(200); }
   int configured_nodes() const { return configured_nodes_; }
@@ -126,7 +129,7 @@ class Services {
   std::map<int, Instant> up_since_;
   bool drains_on_shutdown_ = true;
   int configured_nodes_ = 0;
-  bool enforces_classes_ = false, has_margin_for_regroup_ = true;
+  bool enforces_classes_ = false, has_margin_for_regroup_ = true, tolerates_late_heartbeat_ = true;
   Duration cold_start_wait_, dependency_timeout_;
 };
 

@@ -69,6 +69,20 @@ std::optional<Admission> refused_by_unit(const Situation& now, const Move& move,
   return std::nullopt;
 }
 
+// Each move restarts the wait of a group for its Dependencies.
+std::string dependency_problem(const Situation& now, const GroupFacts& leader) {
+  std::vector<std::string> unit = now.relations().of(leader.name).followers;
+  unit.push_back(leader.name);
+  for (const auto& name : unit) {
+    const std::string awaited =
+        failover::awaited_group(now.tree, failover::read_group(now.tree, name), now.members, {}, now.wall_ms);
+    if (!awaited.empty() && failover::should_run(now.tree, name))
+      return fmt::format("group '{}' would wait for group '{}', which is not online (Dependencies)", name,
+                         awaited);
+  }
+  return {};
+}
+
 // Returns why the follower has no right to move its leader, or an empty string.
 std::string follower_problem(const Situation& now, const Move& move, const GroupFacts& leader) {
   if (leader.maintenance || leader.moving() || leader.released() ||
@@ -114,6 +128,13 @@ std::string drawback(const Situation& now, const Move& move, const CandidateNode
   if (move.kind == retry) return is_ready ? "" : node.penalty_text();
   if (move.kind == follower_room) return is_ready && node.stops_group.empty() ? "" : node.penalty_text();
   if (node.penalties() != 0) return node.penalty_text();
+  // The next retry of a failed follower would move the unit back.
+  for (const auto& follower : now.relations().of(move.group).followers) {
+    const auto resources = now.tree.resources_of(follower);
+    const Fitness there = failover::permission_to_start(now.tree, resources, node.id, now.wall_ms);
+    if (!there.ok() && failover::wanted_online(now.tree, failover::read_group(now.tree, follower), resources))
+      return there.text();
+  }
   const auto delay = static_cast<int64_t>(now.tree.get(group_path(move.group), group::FailbackDelay));
   const Duration settled = std::max(failback_settled_after, Duration::seconds(delay));
   if (const auto up = now.available_for.find(node.id);
@@ -208,6 +229,9 @@ Admission admit(const Situation& now, const Move& move) {
     if (std::string problem = follower_problem(now, move, moved); !problem.empty())
       return refusal(std::move(problem));
   if (auto refused = refused_by_unit(now, move, moved)) return *refused;
+  if (is_kind(move, {separation, failback}))
+    if (std::string problem = dependency_problem(now, moved); !problem.empty())
+      return refusal(std::move(problem));
   return choose_node(now, move, moved);
 }
 

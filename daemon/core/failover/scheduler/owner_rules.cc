@@ -35,8 +35,8 @@ void supervise_move(Subject& s, NodeId to, bool is_planned) {
   if (!is_planned || to == s.group.owner || !failover::supervises_changes(s.tree, to)) return;
 
   std::vector<std::string> failed;
-  // Poor connectivity can move a group on before it has started.
-  bool has_started = s.key.get(group::OwnerCause) == owner_cause::connectivity;
+  // Poor connectivity can move a unit on before it has started.
+  bool has_started = s.tree.get(group_path(leader.name), group::OwnerCause) == owner_cause::connectivity;
   for (const auto& name : s.resources) {
     const Tree::Key& key = s.tree.key(resource_path(name));
     has_started = has_started || key.get(resource::StateGeneration) == s.group.generation;
