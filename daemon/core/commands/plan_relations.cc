@@ -234,14 +234,16 @@ void Planner::note_dependents(const std::string& group, bool returns) {
     if (note_stopped(other, returns)) note_dependents(other, returns);
 }
 
-// A group that gives way may have no other node, so the command does not wait for it.
+// The command waits for a group that gives way only if that group has a third node.
 void Planner::note_displaced(const Situation& now, const std::string& group, NodeId node) {
   for (const auto& other : now.relations().of(group).displaces) {
     if (now.snapshot().node_of(other) != node) continue;
     auto unit = now.relations().of(other).followers;
     unit.insert(unit.begin(), other);
+    const NodeSet excluded = NodeSet::of(node) | NodeSet::of(failover::read_group(tree_, group).owner);
+    const bool returns = static_cast<bool>(admit(now, {MoveKind::relation, other, excluded}));
     for (const auto& name : unit)
-      if (note_stopped(name, false)) note_dependents(name, false);
+      if (note_stopped(name, returns && name == other)) note_dependents(name, false);
   }
 }
 
