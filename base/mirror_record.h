@@ -10,16 +10,20 @@
 namespace holdfast {
 
 struct MirrorRecord {
-  std::string survivor;  // The identity of the disk that may start alone. If empty, a start needs both disks.
-  std::string forced;    // The disk that an administrator chose, until the other disk is a full copy of it.
+  std::string survivor;  // The identity of the disk that is alone in the array, and so may start alone.
+  std::string forced;    // The disk that overrules the other disk, until that disk is a full copy of it.
   std::string serial;    // Differs for each change, so that the owner recognizes the commit of its change.
   // The two disks that were last in sync, until a full copy begins. The bitmap is valid for no other disk.
   std::vector<std::string> synced;
+
+  // The disks that have every acknowledged write. If empty, the mirror has no guarantee.
+  std::vector<std::string> current;
 
   // One field per '|', because a t10 identity can contain spaces.
   std::string text() const {
     std::string out = fmt::format("survivor={}|forced={}|serial={}", survivor, forced, serial);
     for (const auto& disk : synced) out += "|synced=" + disk;
+    for (const auto& disk : current) out += "|current=" + disk;
     return out;
   }
 
@@ -31,6 +35,7 @@ struct MirrorRecord {
       if (field.starts_with("forced=")) record.forced = value;
       if (field.starts_with("serial=")) record.serial = value;
       if (field.starts_with("synced=")) record.synced.push_back(value);
+      if (field.starts_with("current=")) record.current.push_back(value);
     }
     return record;
   }

@@ -23,6 +23,7 @@
 #include <scsi/scsi_ioctl.h>
 #include <scsi/sg.h>
 
+#include "errors.h"
 #include "grant.h"
 
 #ifndef HOLDFAST_SUBMIT_BIO_REMAP
@@ -41,11 +42,13 @@ struct gate {
 	u64 __percpu *passed;		/* writes that went down */
 	u64 __percpu *ended;		/* and came back, on whatever processor */
 	atomic64_t refused;
+	struct gate_errors *errors;
 };
 
 /* The state of each request. */
 struct gate_io {
 	bool counted;
+	enum error_kind kind;
 };
 
 static struct gate_io *io_of(struct bio *bio)
@@ -65,8 +68,9 @@ static enum holdfast_gate_state gate_state(struct gate *gate)
 	return gate->closed ? HOLDFAST_CLOSED : grant_look(gate->grant);
 }
 
-static int refuse(struct gate *gate)
+static int refuse(struct gate *gate, struct bio *bio)
 {
+	errors_add(gate->errors, io_of(bio)->kind);
 	atomic64_inc(&gate->refused);
 	atomic64_inc(&gate->grant->refused_count);
 	return DM_MAPIO_KILL;
@@ -101,7 +105,7 @@ static int judge(struct gate *gate, struct bio *bio)
 	case HOLDFAST_HELD:
 		return DM_MAPIO_SUBMITTED;
 	default:
-		return refuse(gate);
+		return refuse(gate, bio);
 	}
 }
 
@@ -141,7 +145,7 @@ void gates_release(struct grant *grant, struct workqueue_struct *queue)
 	spin_lock_irq(&grant->lock);
 	list_for_each_entry(gate, &grant->gate_list, sibling) {
 		while ((bio = pop_waiting(gate, HOLDFAST_CLOSED))) {
-			refuse(gate);
+			refuse(gate, bio);
 			bio_list_add(&refused, bio);
 		}
 		if (!bio_list_empty(&gate->waiting))
@@ -159,6 +163,7 @@ static int gate_map(struct dm_target *target, struct bio *bio)
 	bool open;
 
 	io->counted = false;
+	io->kind = error_kind_of(bio);
 	bio_set_dev(bio, gate->device->bdev);
 	bio->bi_iter.bi_sector = gate->offset + dm_target_offset(target, bio->bi_iter.bi_sector);
 
@@ -167,7 +172,7 @@ static int gate_map(struct dm_target *target, struct bio *bio)
 		 * Others may have written since: what a closed gate reads would be of another time.
 		 */
 		if (unlikely(READ_ONCE(gate->closed) || READ_ONCE(gate->grant->closed)))
-			return refuse(gate);
+			return refuse(gate, bio);
 		return DM_MAPIO_REMAPPED;
 	}
 	/*
@@ -185,6 +190,8 @@ static int gate_end_io(struct dm_target *target, struct bio *bio, blk_status_t *
 {
 	struct gate *gate = target->private;
 
+	if (unlikely(*error))
+		errors_add(gate->errors, io_of(bio)->kind);
 	if (io_of(bio)->counted)
 		this_cpu_inc(*gate->ended);
 	return DM_ENDIO_DONE;
@@ -253,6 +260,8 @@ static void gate_destroy(struct dm_target *target)
 		cancel_work_sync(&gate->release);
 		grant_put(gate->grant);
 	}
+	if (gate->errors)
+		errors_detach(gate->errors);
 	if (gate->device)
 		dm_put_device(target, gate->device);
 	free_percpu(gate->passed);
@@ -284,7 +293,8 @@ static int gate_create(struct dm_target *target, unsigned int argc, char **argv)
 	target->error = "out of memory";
 	gate->passed = alloc_percpu(u64);
 	gate->ended = alloc_percpu(u64);
-	if (!gate->passed || !gate->ended)
+	gate->errors = errors_attach(dm_table_device_name(target->table));
+	if (!gate->passed || !gate->ended || !gate->errors)
 		goto failed;
 	result = dm_get_device(target, argv[0], dm_table_get_mode(target->table), &gate->device);
 	target->error = "the device cannot be opened";
@@ -320,8 +330,10 @@ failed:
 	return result;
 }
 
-static const char *const state_names[] = {
-	[HOLDFAST_OPEN] = "open", [HOLDFAST_HELD] = "held", [HOLDFAST_CLOSED] = "closed"};
+const char *gate_state_name(enum holdfast_gate_state state)
+{
+	return state == HOLDFAST_OPEN ? "open" : state == HOLDFAST_HELD ? "held" : "closed";
+}
 
 static void gate_status(struct dm_target *target, status_type_t type, unsigned int flags,
 			char *result, unsigned int maxlen)
@@ -335,8 +347,11 @@ static void gate_status(struct dm_target *target, status_type_t type, unsigned i
 		spin_lock_irq(&gate->grant->lock);
 		state = gate_state(gate);
 		spin_unlock_irq(&gate->grant->lock);
-		DMEMIT("%s generation %llu under_way %llu refused %lld", state_names[state],
+		DMEMIT("%s generation %llu under_way %llu refused %lld", gate_state_name(state),
 		       gate->generation, under_way(gate), atomic64_read(&gate->refused));
+		DMEMIT(" errors %lld %lld %lld", atomic64_read(&gate->errors->count[ERROR_READ]),
+		       atomic64_read(&gate->errors->count[ERROR_WRITE]),
+		       atomic64_read(&gate->errors->count[ERROR_FLUSH]));
 		break;
 	case STATUSTYPE_TABLE:
 		DMEMIT("%s %llu %016llx %llu", gate->device->name, (unsigned long long)gate->offset,
@@ -402,7 +417,7 @@ static int gate_iterate_devices(struct dm_target *target, iterate_devices_callou
 
 static struct target_type gate_target = {
 	.name = HOLDFAST_GATE_TARGET,
-	.version = {1, 0, 0},
+	.version = {1, 1, 0},
 	.features = DM_TARGET_NOWAIT,
 	.module = THIS_MODULE,
 	.ctr = gate_create,

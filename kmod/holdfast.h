@@ -13,6 +13,7 @@
 #define HOLDFAST_ABI 1
 #define HOLDFAST_DEVICE "/dev/holdfast"
 #define HOLDFAST_GATE_TARGET "holdfast-gate"
+#define HOLDFAST_MIRROR_TARGET "holdfast-mirror"
 
 /* An open descriptor of the device is a grant. Its token names it in the table line of a gate. */
 struct holdfast_hello {

@@ -5,6 +5,7 @@
 #include "gate.h"
 #include "grant.h"
 #include "last_gasp.h"
+#include "mirror_gate.h"
 
 static int __init holdfast_init(void)
 {
@@ -12,6 +13,9 @@ static int __init holdfast_init(void)
 
 	if (result)
 		return result;
+	result = mirror_gate_init();
+	if (result)
+		goto no_mirror;
 	result = last_gasp_init();
 	if (result)
 		goto no_gasp;
@@ -20,6 +24,8 @@ static int __init holdfast_init(void)
 		return 0;
 	last_gasp_exit();
 no_gasp:
+	mirror_gate_exit();
+no_mirror:
 	gate_exit();
 	return result;
 }
@@ -28,6 +34,7 @@ static void __exit holdfast_exit(void)
 {
 	grant_exit();
 	last_gasp_exit();
+	mirror_gate_exit();
 	gate_exit();
 }
 

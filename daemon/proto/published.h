@@ -7,6 +7,8 @@ namespace holdfast::published_name {
 
 inline constexpr std::string_view warning = "Warning";
 inline constexpr std::string_view chosen = "Chosen";               // kept, and passed to the next start
+inline constexpr std::string_view proposed = "Proposed";           // a Chosen that a start waits for
+inline constexpr std::string_view guarantee = "Guarantee";         // of a mirror: "on", or why it is off
 inline constexpr std::string_view start_problem = "StartProblem";  // the result of review()
 inline constexpr std::string_view failed_check = "FailedCheck";    // in maintenance
 inline constexpr std::string_view waiting = "Waiting";             // with progress: why the start takes long

@@ -11,6 +11,7 @@
 #include "base/process/process.h"
 #include "base/strings.h"
 #include "iscsi/block/disk_name.h"
+#include "kmod/user/mirror_gate.h"
 
 namespace holdfast::disk {
 namespace {
@@ -49,6 +50,8 @@ std::vector<ArrayMember> array_members(const std::string& array) {
                        .faulty = faulty,
                        .blocked = is_in("blocked", state),
                        .bad_blocks = !attribute(entry / "bad_blocks").empty(),
+                       .write_mostly = is_in("write_mostly", state),
+                       .slot = to_number<int>(attribute(entry / "slot")).value_or(-1),
                        .offset = to_number<uint64_t>(attribute(entry / "offset")).value_or(0)});
   }
   return members;
@@ -64,6 +67,8 @@ std::string find_array(const std::string& uuid) {
 }
 
 Status stop_array(const std::string& array, Duration timeout) {
+  RETURN_IF_ERROR(gates::close_mirror_gate(array));
+  RETURN_IF_ERROR(gates::remove_mirror_gate(array, timeout));
   const std::string node = "/dev/" + array;
   const auto stop = [&] {
     const int fd = open(node.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC);

@@ -16,6 +16,8 @@ struct ArrayMember {
   bool faulty = false;
   bool blocked = false;  // The superblocks do not show its failure yet.
   bool bad_blocks = false;
+  bool write_mostly = false;
+  int slot = -1;
   uint64_t offset = 0;  // of its data, in sectors
 };
 
@@ -25,7 +27,7 @@ std::vector<ArrayMember> array_members(const std::string& array);
 // Returns the kernel name of the array with this UUID, or an empty string. Separators in `uuid` are ignored.
 std::string find_array(const std::string& uuid);
 
-// Fails with `busy` if the array is in use.
+// Removes the mirror gate of the array too. Fails with `busy` if the array is in use.
 Status stop_array(const std::string& array, Duration timeout);
 
 // Stops the arrays that use the disk, also through a write gate. Skips an array that has marked the disk as

@@ -12,9 +12,8 @@ import os
 from pathlib import Path
 
 import pytest
-from holdfast_lab import kernel_module
-from holdfast_lab.array import Array
-from holdfast_lab.cluster import HERE, PORT, RECORDS, Client, LabCluster
+from holdfast_lab.cluster import PORT, RECORDS, Client
+from holdfast_lab.mirror import LOAD_MODULE, MirrorPair
 
 LAB = {"nodes": 3, "product": True, "luns": (64, 352, 96, 96, 128, 64)}
 GROUPS = ("vault", "twin", "smb", "nas")
@@ -23,51 +22,18 @@ KEY = "/etc/holdfast/vault.key"
 SECRET = "e1c9a7f04b6d48d2a35f7c0918be62d4-only-in-the-key-file"
 WRITER = "/usr/local/lib/acked_blocks.py"
 SMB_CONF = "/srv/smb/samba/smb.conf"
-BOOT = """[Unit]
-Before=holdfastd.service
-[Service]
-Type=oneshot
-RemainAfterExit=yes
-ExecStart=sh -c 'modprobe dm_mod; test -d /sys/module/holdfast || insmod /root/holdfast.ko'
+BOOT = LOAD_MODULE + """\
 ExecStart=systemctl unmask --quiet nfs-server nfs-mountd nfs-idmapd nfsdcld rpcbind.service rpcbind.socket rpc-statd run-rpc_pipefs.mount
 """
 
 
-class Pair(LabCluster):
+class Pair(MirrorPair):
     def __init__(self, lab):
-        super().__init__(lab, 6000)
-        self.arrays = {"a": Array(lab, 2), "b": Array(lab, 3)}
+        super().__init__(lab, 2, 3)
         self.addresses_of = {group: lab.free_ip("front", number) for number, group in enumerate(GROUPS)}
 
-    @property
-    def nodes(self):
-        return self.lab.nodes[:2]
-
-    @property
-    def witness(self):
-        return next(node for node in self.nodes if node.running)
-
-    def holdfast(self, command):
-        return self.witness.check(f"holdfast --wait 240 --yes {command}", timeout=300)
-
-    def resource(self, name):
-        return next(r for r in self.status(self.witness)["resources"] if r["name"] == name)
-
-    def record(self, mirror="twin-mirror"):
-        """The committed record of a mirror."""
-        text = self.holdfast(f"db get resources/{mirror} Chosen")
-        return dict(field.split("=") for field in text[text.index("survivor="):].strip().split("|"))
-
-    def wait_survivor(self, half):
-        self.wait(f"half {half} is the recorded survivor", lambda: self.record()["survivor"] == self.arrays[half].identity, 180)
-
-    def wait_mirrored(self, group="twin"):
-        self.wait("both halves are in sync", lambda: "[UU]" in self.owner(self.witness, group).check("cat /proc/mdstat") and
-                  "degraded" not in self.holdfast("cluster status") and not self.record(f"{group}-mirror")["survivor"], 400)
-
     def rejoin(self, node):
-        node.boot()
-        self.wait_all()
+        super().rejoin(node)
         node.data_disks([1, 4, 5], 120)
 
 
@@ -77,19 +43,9 @@ def naa(lab, lun):
 
 def form(lab):
     made = Pair(lab)
-    module = kernel_module.build(lab.images.kernel_version)
-
-    def prepare(node):
-        node.put("/root/holdfast.ko", module, persist=True)
-        node.put("/lib/systemd/system/stacks-boot.service", BOOT, persist=True)
-        node.enable("stacks-boot.service", now=True)
-        node.put(RECORDS, HERE / "record_service.py", mode=0o755, persist=True)
-        node.put(KEY, SECRET, mode=0o600)
-
-    lab.each(prepare, made.nodes)
+    made.prepare_nodes(BOOT)
+    lab.each(lambda node: node.put(KEY, SECRET, mode=0o600), made.nodes)
     lab.attach_data(made.nodes, [1, 4, 5])
-    for array in made.arrays.values():
-        lab.each(array.attach, made.nodes)
     made.form()
     return made
 
@@ -256,16 +212,7 @@ def test_power_cuts_under_load_lose_no_write_and_no_lock(cluster, tmp_path, figu
     assert owner.check(identity, timeout=90) == sid
     assert "blocks" in client.check(f"smbclient //{address['smb']}/share -U backup%sesame -c ls", timeout=120)
     assert "LOGON_FAILURE" in client.run(f"smbclient //{address['smb']}/share -U backup%wrong -c ls 2>&1", timeout=120).out
-    assert_halves_are_equal(cluster)
-
-
-def assert_halves_are_equal(cluster):
-    owner = cluster.wait_owner(cluster.witness, "twin")
-    offset = int(owner.check("cat /sys/block/md*/md/rd0/offset")) * 512
-    cluster.holdfast("group offline twin")
-    a, b = (cluster.lab.storage.lun_image(array.lun).read_bytes()[offset:] for array in cluster.arrays.values())
-    cluster.holdfast("group online twin")
-    assert len(a) > 1 << 20 and a == b, "the halves differ"
+    cluster.assert_halves_are_equal()
 
 
 def test_a_stale_half_does_not_start(cluster):
@@ -320,7 +267,7 @@ def test_a_forced_start_overwrites_the_other_half_when_it_returns(cluster):
     b.restore()
     cluster.wait_mirrored()
     assert not cluster.record()["forced"]
-    assert_halves_are_equal(cluster)
+    cluster.assert_halves_are_equal()
     assert cluster.wait_owner(cluster.witness, "twin").check("cat /srv/twin/kept") == "forced\n"
 
 
@@ -337,7 +284,7 @@ def test_a_rebuild_survives_a_move_and_a_half_can_be_taken_offline(cluster):
     owner.check("echo 200000 >/proc/sys/dev/raid/speed_limit_max")
     assert other.check("md5sum </srv/twin/big") == digest
     cluster.wait_mirrored()
-    assert_halves_are_equal(cluster)
+    cluster.assert_halves_are_equal()
 
 
 def test_luks_on_a_mirror_carries_a_volume_group(cluster):

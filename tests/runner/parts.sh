@@ -93,6 +93,7 @@ part_simulation() {
   build/release/bin/holdfast-sim --seed 5000 --count 100 --network
   build/release/bin/holdfast-sim --seed 6000 --count 50 --relations
   build/release/bin/holdfast-sim --seed 7000 --count 50 --fencing
+  build/release/bin/holdfast-sim --seed 7500 --count 300 --mirror
   build/release/bin/holdfast-sim --seed 8000 --count 100 --nvme
 }
 

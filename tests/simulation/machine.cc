@@ -109,6 +109,7 @@ void Machine::power_off() {
   mounts_.clear();
   queues_.clear();
   disks_.clear();
+  md.reset();
 }
 
 void Machine::put_address(const std::string& address, Duration lifetime) {

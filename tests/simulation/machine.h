@@ -27,6 +27,8 @@ class Witness {
   virtual void write_passed(int node) = 0;
 };
 
+class MdKernel;
+
 class Machine {
  public:
   Machine(Scheduler& time, Witness& witness, uint64_t seed, int id);
@@ -50,6 +52,8 @@ class Machine {
   std::set<std::string> cannot_stop;                // resources that only a power-off stops
   std::map<std::string, int> starts;                // by resource
   std::map<std::string, std::string> nvme_records;  // survive a power loss
+  std::shared_ptr<MdKernel> md;                     // null until a mirror needs it
+  bool has_old_module = false;                      // Its write gates count no errors.
 
   bool powered() const { return powered_; }
   uint64_t boots() const { return power_cycles_; }

@@ -15,6 +15,7 @@
 #include "simulation/expected_failures.h"
 #include "simulation/fencing_history.h"
 #include "simulation/history.h"
+#include "simulation/mirror_history.h"
 #include "simulation/mixed_series.h"
 #include "simulation/network_history.h"
 #include "simulation/policy_history.h"
@@ -140,7 +141,7 @@ int main(int argc, char** argv) {
   double budget_s = 0;
   bool verbose = false, live = false, twice = false, no_shrink = false, first = false;
   bool update = false, conforms = false, conforming = false, administrator = false, policy = false,
-       daily = false, network = false, relations = false, fencing = false, nvme = false;
+       daily = false, network = false, relations = false, fencing = false, nvme = false, mirror = false;
   std::vector<std::string> scenarios;
   bool mixed = false;
   std::string script_file, expected;
@@ -177,6 +178,9 @@ int main(int argc, char** argv) {
   app.add_flag("--mixed", mixed, "Mix a random subset of all features, faults and commands")
       ->excludes("--conform", "--administrator", "--policy", "--daily", "--network", "--relations",
                  "--fencing", "--nvme", "--live");
+  app.add_flag("--mirror", mirror, "Check the data of a mirror during failures of halves, nodes and rooms")
+      ->excludes("--conform", "--administrator", "--policy", "--daily", "--network", "--relations",
+                 "--fencing", "--nvme", "--mixed", "--twice");
   app.add_option("--script", script_file, "Play this mixed history")
       ->check(CLI::ExistingFile)
       ->excludes("--count");
@@ -220,6 +224,7 @@ int main(int argc, char** argv) {
     // These presets choose each event from the state of the cluster, so they have no plan.
     const auto preset = daily          ? play_daily_history
                         : fencing      ? play_fencing_history
+                        : mirror       ? play_mirror_history
                         : only_network ? play_network_history
                         : relations    ? play_relations_history
                         : policy       ? play_policy_history

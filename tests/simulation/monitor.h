@@ -36,6 +36,7 @@ class Dependencies {
   virtual bool somebody_answers_for(const std::string& address, int asking) = 0;
   // The disk is acquired: nobody else may write it from here on.
   virtual void disk_acquired(Target& target, int node, const std::string& resource, uint64_t generation) = 0;
+  virtual MdKernel& md_kernel(int node) = 0;
 };
 
 class Simulated;

@@ -1,5 +1,7 @@
 #include "simulation/monitors.h"
 
+#include "simulation/md_kernel.h"
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -338,6 +340,11 @@ FailedStopsByDirectory Monitors::sweep_folders(const std::vector<std::string>& f
                      RETURN_IF_ERROR(stubborn(entry));
                      if (Target* target = around_.find_disk(entry.key, machine_.id))
                        machine_.unmount(*target);
+                     if (machine_.md && entry.key == "/dev/mirror") machine_.md->unmount();
+                     return {};
+                   }};
+  ends["array"] = {CleanupPhase::volumes, [this](const LedgerEntry&) -> Status {
+                     if (machine_.md) machine_.md->stop_array();
                      return {};
                    }};
   std::vector<monitor::LedgerToSweep> ledgers;

@@ -8,10 +8,12 @@
 #include "iscsi/scsi/scsi_lun.h"
 #include "model/properties/bounds.h"
 #include "model/schema/objects.h"
+#include "resources/md-mirror/mirror.h"
 #include "resources/physical-disk/acquire.h"
 #include "resources/physical-disk/retry.h"
 #include "sdk/plugin.h"
 #include "simulation/agent_watch.h"
+#include "simulation/md_kernel.h"
 #include "simulation/monitor.h"
 #include "simulation/nvme_host.h"
 #include "simulation/transport.h"
@@ -56,6 +58,7 @@ class Simulated : public sdk::Instance {
   }
 
   Machine& machine() { return monitor_.machine(); }
+  MdKernel& md() { return monitor_.around().md_kernel(machine().id); }
   bool happens(int permille) {
     return permille > 0 && machine().random.below(1000) < static_cast<uint64_t>(permille);
   }
@@ -169,7 +172,11 @@ class Disk final : public Simulated {
     if (target_->lun.holder_key() == own_)
       monitor_.around().disk_acquired(*target_, machine().id, name_, context.generation());
     logins_ = machine().disk(*target_)->logins();
-    host_.publish("Device", device);
+    if (context.text("MirrorHalf") == "1") {
+      half_ = md().open_half(*target_, monitor_.grant() ? monitor_.grant()->grant() : nullptr);
+      host_.publish("Identity", device);
+    }
+    host_.publish("Device", half_.empty() ? device : half_);
     host_.publish_if_set("Unreachable", "");
     good_at_ = uptime_now();
     up();
@@ -197,9 +204,12 @@ class Disk final : public Simulated {
 
  private:
   // It stays reserved for its next owner.
-  void stop() override {}
+  void stop() override {
+    if (!half_.empty()) md().close_half(std::exchange(half_, ""));
+  }
 
   Target* target_ = nullptr;
+  std::string half_;  // the device of a mirror's half
   ReservationKey own_;
   scsi::ReservationType type_{};
   disk::Luns luns_;
@@ -207,22 +217,28 @@ class Disk final : public Simulated {
   Instant good_at_;
 };
 
-// Runs on either disk. The record and the superblocks are tested in daemon/resources/md-mirror and in the
-// lab.
+// The product's own code, on a simulated kernel.
 class Mirror final : public Simulated {
  public:
-  using Simulated::Simulated;
+  Mirror(sdk::Host host, const sdk::Context& context)
+      : Simulated(host, context), mirror_(host, md().operations()) {}
   static Result<std::unique_ptr<Mirror>> open(sdk::Host host, const sdk::Context& context) {
     return make<Mirror>(host, context);
   }
-  Result<std::string> online(const sdk::Context&, int*) override {
+  Result<std::string> online(const sdk::Context& context, int* event_fd) override {
     RETURN_IF_ERROR(begin());
-    up();
-    return std::string();
+    return mirror_.online(context, event_fd);
   }
+  Status review(const sdk::Context& context) { return mirror_.review(context); }
+  Status looks_alive() override { return mirror_.looks_alive(); }
+  Status is_alive() override { return mirror_.is_alive(); }
+  Result<sdk::Ended> offline() override { return mirror_.offline(); }
+  Result<sdk::Ended> terminate() override { return mirror_.terminate(); }
 
  private:
   void stop() override {}
+
+  mirror::Mirror mirror_;
 };
 
 class FileSystem final : public Simulated {
@@ -243,6 +259,13 @@ class FileSystem final : public Simulated {
       up();
       return std::string();
     }
+    is_on_mirror_ = context.provided("StackedDevice").has_value();
+    if (is_on_mirror_) {
+      RETURN_IF_ERROR(host_.record("mount", "/dev/mirror"));
+      RETURN_IF_ERROR(md().mount());
+      up();
+      return std::string();
+    }
     target_ = monitor_.around().find_disk(context.provided("Device").value_or(""), machine().id);
     if (target_ == nullptr) return fail(ErrorCode::not_found, "there is no disk");
     device_ = *context.provided("Device");
@@ -251,6 +274,10 @@ class FileSystem final : public Simulated {
     up();
     if (monitor_.grant()) watch_gate(++watch_);
     return std::string();
+  }
+  Status is_alive() override {
+    if (is_on_mirror_ && md().has_failed_mount()) return fail(ErrorCode::io, "a write has failed");
+    return Simulated::is_alive();
   }
 
  private:
@@ -273,13 +300,17 @@ class FileSystem final : public Simulated {
       machine().end_program(name_);
       return host_.forget("process", name_);
     }
+    if (is_on_mirror_) {
+      md().unmount();
+      return host_.forget("mount", "/dev/mirror");
+    }
     machine().unmount(*target_);
     host_.forget("mount", device_);
   }
 
   Target* target_ = nullptr;
   std::string device_;
-  bool unfenced_ = false;
+  bool unfenced_ = false, is_on_mirror_ = false;
   uint64_t watch_ = 0;
   std::shared_ptr<int> token_ = std::make_shared<int>();
 };

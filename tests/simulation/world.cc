@@ -307,6 +307,13 @@ Target* World::find_disk(const std::string& device, int node) {
   return nullptr;
 }
 
+// The first two disks have an empty array.
+MdKernel& World::md_kernel(int node) {
+  if (mirror_disks_.images.empty() && disks_.size() >= 2) mirror_disks_.format(*disks_[0], *disks_[1]);
+  if (!machine(node).md) machine(node).md = std::make_shared<MdKernel>(time_, machine(node), mirror_disks_);
+  return *machine(node).md;
+}
+
 bool World::hears_answer(const std::string& address, int asking, int other) const {
   if (other == asking || !machines_[static_cast<size_t>(other)]->answers_for(address)) return false;
   for (int network = 0; network < config_.networks; ++network)

@@ -12,6 +12,7 @@
 #include "simulation/checker.h"
 #include "simulation/conformance.h"
 #include "simulation/machine.h"
+#include "simulation/md_kernel.h"
 #include "simulation/network.h"
 #include "simulation/node_host.h"
 #include "simulation/power_switch.h"
@@ -105,6 +106,7 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   NodeHost& service(int node) { return *services_[static_cast<size_t>(node)]; }
   const NodeHost& service(int node) const { return *services_[static_cast<size_t>(node)]; }
   Machine& machine(int node) { return *machines_[static_cast<size_t>(node)]; }
+  MirrorDisks& mirror_disks() { return mirror_disks_; }
   int nodes() const { return config_.nodes; }
   bool has_administrator() const { return config_.administrator; }
   Target* target(const std::string& name);  // "quorum", "1"…: a disk; null: there is none
@@ -140,6 +142,7 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   bool hears_answer(const std::string& address, int asking, int other) const;
   bool somebody_answers_for(const std::string& address, int asking) override;
   void disk_acquired(Target& target, int node, const std::string& resource, uint64_t generation) override;
+  MdKernel& md_kernel(int node) override;
   // ServiceObserver
   void after_step(int node) override;
   void before_step(int node, const core::Event& event) override;
@@ -192,6 +195,7 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   std::map<const Target*, std::string> disk_of_;  // the resource that acquired it last
   std::map<const Target*, std::string> group_of_disk_;
   std::map<const Target*, std::pair<ReservationKey, Instant>> stuck_since_;
+  MirrorDisks mirror_disks_;
   std::unique_ptr<Network> network_;
   std::vector<std::unique_ptr<Machine>> machines_;  // by node; 0 is nobody
   std::vector<std::unique_ptr<NodeHost>> services_;

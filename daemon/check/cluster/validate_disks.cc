@@ -7,6 +7,7 @@
 #include "check/report/most_frequent.h"
 #include "iscsi/block/nvme_controllers.h"
 #include "model/state/facts.h"
+#include "proto/published.h"
 
 namespace holdfast::ops {
 namespace {
@@ -81,9 +82,16 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
   }
 }
 
-// Warns if two of the quorum LUN and the halves of a mirror are in one array.
-void validate_mirror(const api::ResourceStatus& mirror,
+// Warns if the mirror has no guarantee, or if two of the quorum LUN and its halves are in one array.
+void validate_mirror(const api::ResourceStatus& mirror, const std::string& owner,
                      const std::map<std::string, std::vector<Seen>>& by_resource, CheckReport* report) {
+  if (const auto guarantee = published_value(mirror.published(), published_name::guarantee);
+      guarantee.starts_with("off"))
+    report->warn(
+        owner, "disks",
+        fmt::format(
+            "Mirror '{}' needs an administrator if its owner and an array fail together. Its guarantee is {}",
+            mirror.name(), guarantee));
   auto disks = core::failover::providers_named({mirror.dependencies().begin(), mirror.dependencies().end()});
   disks.emplace_back();                           // the quorum LUN
   std::map<std::string, std::string> first_disk;  // by name of the array
@@ -144,7 +152,12 @@ void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) 
   const auto member = std::ranges::find_if(nodes, &CheckedNode::takes_part);
   if (member == nodes.end()) return;
   for (const auto& resource : member->status.resources())
-    if (resource.type() == core::md_mirror::type_name) validate_mirror(resource, by_resource, report);
+    if (resource.type() == core::md_mirror::type_name) {
+      const auto& groups = member->status.groups();
+      const auto group =
+          std::ranges::find_if(groups, [&](const auto& one) { return one.name() == resource.group(); });
+      validate_mirror(resource, group == groups.end() ? member->name : group->owner(), by_resource, report);
+    }
 }
 
 }  // namespace holdfast::ops

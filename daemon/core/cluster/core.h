@@ -198,6 +198,7 @@ class Core : private QuorumEvents,
   uint16_t cluster_tag() const override { return tag_; }
   Load load_of(NodeId node) const override;
   bool updates_stalled() const override { return !lun_lost_at_.is_never(); }
+  std::string quorum_device() const override { return config_.quorum_device; }
   bool sound(NodeId node) const override;
   Instant member_since(NodeId node) const override;
   void propose(const Transaction& transaction, std::string cause,

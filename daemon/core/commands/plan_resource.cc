@@ -10,6 +10,8 @@
 #include "model/state/disks.h"
 #include "model/state/facts.h"
 #include "model/state/left.h"
+#include "model/state/mirror.h"
+#include "model/state/storage_stack.h"
 
 namespace holdfast::core {
 
@@ -394,6 +396,8 @@ void Planner::want_online(const std::string& resource, std::optional<bool> wante
     add_remark(fmt::format("Warning: resource '{}' no longer waits for the files of the interrupted restore",
                            resource));
   drop(key, resource::AwaitsFiles);
+  const std::string mirror = failover::mirror_of(tree_, resource);
+  failover::end_survivor_request(tree_, mirror.empty() ? resource : mirror, &edit_);
   if (wanted)
     put(key, resource::PersistentState, *wanted);
   else
@@ -441,9 +445,13 @@ void Planner::forget_failure(const std::string& resource) {
 }
 
 Status Planner::resource_online() {
-  RETURN_IF_ERROR(only_properties({"Survivor"}));
+  RETURN_IF_ERROR(only_properties({"Survivor", "WithdrawSurvivor"}));
   RETURN_IF_ERROR(need_resource(object_));
-  if (const auto* survivor = given("Survivor")) RETURN_IF_ERROR(choose_survivor(survivor->value()));
+  const auto* survivor = given("Survivor");
+  if (given("WithdrawSurvivor") != nullptr) {  // starts nothing
+    failover::end_survivor_request(tree_, object_, &edit_);
+    return {};
+  }
   std::string group = tree_.get(resource_path(object_), resource::Group);
   rely_on(group_path(group), group::PersistentState);
   bool group_wanted = tree_.number(group_path(group), group::PersistentState) != 0;
@@ -460,7 +468,7 @@ Status Planner::resource_online() {
     for (const auto name : Names{group::FailoverCount, group::FailoverSince}) drop(group_path(group), name);
   }
   wait_for(Wait::Kind::resource_online, object_);
-  return {};
+  return survivor == nullptr ? Status() : choose_survivor(survivor->value());
 }
 
 Status Planner::resource_offline() {

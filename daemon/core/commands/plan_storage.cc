@@ -6,6 +6,7 @@
 #include "model/properties/fields.h"
 #include "model/schema/configuration_rules.h"
 #include "model/state/disks.h"
+#include "model/state/mirror.h"
 #include "model/state/storage_stack.h"
 #include "proto/published.h"
 
@@ -20,7 +21,7 @@ bool covers_key(const std::vector<std::string>& checkpointed, const std::string&
 
 }  // namespace
 
-// The command replaces the record, so the choice is committed before the first write to the half.
+// Below level 5 the command replaces the record, because an owner may not know requests.
 Status Planner::choose_survivor(const std::string& disk) {
   const std::string key = resource_path(object_);
   if (failover::mirror_of(tree_, valid_component(disk) ? disk : object_) != object_)
@@ -34,7 +35,12 @@ Status Planner::choose_survivor(const std::string& disk) {
        Names{resource::State, resource::StateGeneration, resource::Chosen, resource::Dependencies})
     rely_on(key, name);
   const std::string identity = disk_of(tree_, disk);
-  put(key, resource::Chosen, MirrorRecord{.survivor = identity, .forced = identity}.text());
+  plan_.wait.survivor = identity;
+  if (failover::commits_mirror_records(tree_))
+    edit_.set(key, resource::SurvivorRequest, disk)
+        .set(key, resource::SurvivorRequestedAt, context_.wall_time_ms);
+  else
+    put(key, resource::Chosen, MirrorRecord{.survivor = identity, .forced = identity}.text());
   return {};
 }
 
@@ -69,8 +75,13 @@ Status Planner::check_storage(const std::string& type) {
       return refuse(valid.error());
   if (type == physical_disk::type_name && tree_.exists(resource_path(object_)) &&
       edited(parameters_path(object_)).get(physical_disk::Device) !=
-          tree_.get(parameters_path(object_), physical_disk::Device))
+          tree_.get(parameters_path(object_), physical_disk::Device)) {
     RETURN_IF_ERROR(check_not_the_only_copy());
+    if (const std::string mirror = failover::mirror_of(tree_, object_); !mirror.empty()) {
+      failover::withdraw_guarantee(tree_, mirror, &edit_);
+      failover::end_survivor_request(tree_, mirror, &edit_);
+    }
+  }
   const bool sets_key = type == luks::type_name && given(luks::KeyFile);
   if (!sets_key && !given(resource::CheckpointFiles)) return {};
   const auto own_paths = own.get(resource::CheckpointFiles);

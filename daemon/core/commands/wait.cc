@@ -1,5 +1,8 @@
 #include "core/commands/wait.h"
 
+#include "base/disk_identity.h"
+#include "base/mirror_record.h"
+
 #include "core/failover/placement/admission.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/scheduler/decision.h"
@@ -322,6 +325,12 @@ WaitResult judge_object(const Tree& tree, NodeSet members, const Wait& wait) {
               lasting_stop_cause(tree, tree.get(resource_path(wait.object), resource::Group), members);
           !cause.empty())
         return failed(fmt::format("resource '{}' cannot start: {}", wait.object, cause));
+      if (const Tree::Key& key = tree.key(resource_path(wait.object));
+          !wait.survivor.empty() && key.find(resource::SurvivorRequest) == nullptr &&
+          !same_disk(MirrorRecord::parse(key.get(resource::Chosen)).forced, wait.survivor))
+        return failed(with_reason(fmt::format("mirror '{}' has not started on disk {}, and keeps its record",
+                                              wait.object, wait.survivor),
+                                  key.get(resource::Message)));
       return resource_online(tree, members, wait.object);
     case Wait::Kind::resource_offline:
       return resource_offline(tree, members, wait.object);

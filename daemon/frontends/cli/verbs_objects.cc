@@ -214,6 +214,12 @@ void add_resource_verbs(CLI::App* root, Registry& r) {
       v->add_option("--seconds", f->seconds,
                     "Expire after this many seconds, or after a time such as 10m. With 0, never expire"),
       "s", 0, UINT32_MAX);
+  auto waited = std::make_shared<ShowOptions>();
+  r.verb(resource, "wait",
+         "Wait until a resource is online. For an md-mirror, also wait until its copy has finished",
+         "  holdfast --wait 6h resource wait shop-mirror", waited, resource_wait)
+      ->add_option("NAME", waited->object, "Name of the resource")
+      ->required();
   show(r, resource, "List all resources and their states", resource_list, resource_show,
        "  holdfast resource list", "  holdfast resource show web-ip");
 }

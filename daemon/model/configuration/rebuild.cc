@@ -7,6 +7,7 @@
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
+#include "model/state/mirror.h"
 #include "model/state/nodes.h"
 
 namespace holdfast::core {
@@ -120,6 +121,11 @@ void prepare_rebuilt_database(const disk::Superblock& superblock, uint64_t key_c
   edit.set("cluster", cluster::GenerationFloor, generation);
   for (const auto& name : tree->children("groups")) edit.set(group_path(name), group::Generation, generation);
   for (const auto& name : tree->children("resources")) edit.unset(resource_path(name), resource::KeyOffset);
+  // The replica or backup may be older than the last record of a mirror.
+  for (const auto& name : tree->children("resources")) {
+    failover::withdraw_guarantee(*tree, name, &edit);
+    failover::end_survivor_request(*tree, name, &edit);
+  }
   // The nodes may have the only copies of versions that the rebuilt database lacks.
   for (const auto& name : tree->children("resources"))
     for (const auto& version : versions_of(*tree, name))

@@ -150,6 +150,9 @@ inline constexpr NumberField RestartRequest{"RestartRequest"}, RestartGeneration
 inline constexpr ListField PendingChanges{"PendingChanges"};
 // An object that the plug-in has chosen by itself, such as a volume. See proto/published.h.
 inline constexpr TextField Chosen{"Chosen"};
+// See model/state/mirror.h.
+inline constexpr TextField SurvivorRequest{"SurvivorRequest"};
+inline constexpr NumberField SurvivorRequestedAt{"SurvivorRequestedAt"};
 // `backup restore` keeps the resource offline until its files are stored.
 inline constexpr FlagField AwaitsFiles{"AwaitsFiles"};
 }  // namespace resource

@@ -121,9 +121,27 @@ bool is_group_state(std::string_view name) {
 
 bool is_resource_state(std::string_view name) {
   using namespace resource;
-  return is_one_of(name, {State, StateGeneration, EndedGeneration, KeyOffset, Restarts, FailRequest, OnlineMs,
-                          Message, Published, FormerClaims, CaptureGeneration, CapturePaths, CaptureProblem,
-                          Unproven, RestartRequest, RestartGeneration, RestartDone, PendingChanges, Chosen});
+  return is_one_of(name, {State,
+                          StateGeneration,
+                          EndedGeneration,
+                          KeyOffset,
+                          Restarts,
+                          FailRequest,
+                          OnlineMs,
+                          Message,
+                          Published,
+                          FormerClaims,
+                          CaptureGeneration,
+                          CapturePaths,
+                          CaptureProblem,
+                          Unproven,
+                          RestartRequest,
+                          RestartGeneration,
+                          RestartDone,
+                          PendingChanges,
+                          Chosen,
+                          SurvivorRequest,
+                          SurvivorRequestedAt});
 }
 
 bool needs_command_for_instances(const Tree& before, const Tree& after, const tree::Change& change) {

@@ -56,6 +56,9 @@ ResourceFacts read_resource(const Tree& tree, const std::string& resource) {
   const Tree::Key& type = tree.key(type_path(facts.type));
   facts.pending_timeout = ms(common(key, type, resource::PendingTimeout));
   facts.looks_alive_ms = common(key, type, resource::LooksAlivePollInterval);
+  // Writes wait until this check has noticed the error of a half.
+  if (facts.type == md_mirror::type_name)
+    facts.looks_alive_ms = std::min<uint64_t>(facts.looks_alive_ms, 1000);
   // For a disk, DiskArbInterval is the default of IsAlivePollInterval.
   NumberField thorough = resource::IsAlivePollInterval;
   if (facts.type == physical_disk::type_name)

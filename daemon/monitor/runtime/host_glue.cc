@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "base/time/clock.h"
+#include "proto/published.h"
 
 namespace holdfast::monitor {
 namespace {
@@ -34,6 +35,19 @@ HostGlue::HostGlue(std::string resource, Ledger& ledger, const Lease& lease, Glu
     } else {
       glue.published_[text_of(name)] = value;
     }
+  };
+  host_.commit = [](const holdfast_host* h, const char* value) -> int {
+    HostGlue& glue = of(h);
+    const std::string name(published_name::proposed), text = text_of(value);
+    std::unique_lock lock(glue.mutex_);
+    if (glue.committed_ == text) {
+      glue.published_.erase(name);
+      return 1;
+    }
+    const bool is_new = std::exchange(glue.published_[name], text) != text;
+    lock.unlock();
+    if (is_new) glue.sinks_.progress("");  // The report has the published values.
+    return 0;
   };
   host_.log = [](const holdfast_host* h, int priority, const char* text) {
     of(h).sinks_.log(priority, text_of(text));
@@ -72,6 +86,11 @@ void HostGlue::set_cancelled(bool cancelled) {
 std::map<std::string, std::string> HostGlue::published() const {
   std::lock_guard lock(mutex_);
   return published_;
+}
+
+void HostGlue::set_committed(std::string value) {
+  std::lock_guard lock(mutex_);
+  committed_ = std::move(value);
 }
 
 void HostGlue::clear_published() {

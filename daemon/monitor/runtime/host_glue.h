@@ -35,6 +35,8 @@ class HostGlue {
   void set_cancelled(bool cancelled);
   std::map<std::string, std::string> published() const;
   void clear_published();
+  // The value of "Chosen" in the cluster database.
+  void set_committed(std::string value);
 
  private:
   static HostGlue& of(const holdfast_host* host) { return *static_cast<HostGlue*>(host->opaque); }
@@ -49,6 +51,7 @@ class HostGlue {
   std::condition_variable wake_;
   std::optional<std::pair<int, std::string>> completion_;
   std::map<std::string, std::string> published_;
+  std::string committed_;
 };
 
 }  // namespace holdfast::monitor

@@ -68,7 +68,9 @@ struct ResourceLife {
     State as = State::OFFLINE;  // or FAILED
     bool incomplete = false;    // its last terminate left something behind
   };
-  struct ComingUp {};
+  struct ComingUp {
+    bool was_refreshed = false;
+  };
   struct Up {
     int event_fd = -1;
     enum class Event : uint8_t { awaited, fired, told } event = Event::awaited;

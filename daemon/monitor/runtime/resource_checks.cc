@@ -106,8 +106,16 @@ void Resource::extend_blocked_check(Instant now) {
 }
 
 void Resource::refresh(const Order& order, Instant now) {
+  if (order.generation() != generation_) return;
+  if (auto* starting = std::get_if<ComingUp>(&life_)) {
+    for (const auto& provider : order.providers())
+      if (provider.name() == name_)
+        glue_->set_committed(published_value(provider.list(), published_name::chosen));
+    starting->was_refreshed = true;
+    configured_ = order;
+  }
   auto* up = std::get_if<Up>(&life_);
-  if (up == nullptr || order.generation() != generation_) return;
+  if (up == nullptr) return;
   if (configured_.maintenance() && !order.maintenance()) up->is_alive_at = now;
   if (plugin_.review() != nullptr) up->review_at = now;
   extend_blocked_check(now);

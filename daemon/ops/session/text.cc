@@ -7,6 +7,7 @@
 
 #include "base/text/utf8.h"
 #include "model/codes/released_text.h"
+#include "proto/published.h"
 
 namespace holdfast::ops {
 namespace {
@@ -48,6 +49,8 @@ std::string resource_remark(const api::ResourceStatus& r) {
   std::string text = r.maintenance() ? "[maintenance] " : "";
   if (r.held()) text += "[held] ";
   if (!r.pending_changes().empty()) text += "[pending: " + join(r.pending_changes()) + "] ";
+  if (const auto guarantee = published_value(r.published(), published_name::guarantee); !guarantee.empty())
+    text += guarantee == "on" ? "[guarantee on] " : "[guarantee off] ";
   return text + r.message();
 }
 

@@ -9,6 +9,19 @@
 namespace holdfast::mirror {
 namespace {
 
+using Halves = std::vector<Half>;
+
+bool names(const std::vector<std::string>& identities, const Half& half) {
+  return std::ranges::any_of(identities,
+                             [&](const std::string& disk) { return same_disk(disk, half.identity); });
+}
+
+const Half* other_half(const Halves& halves, const Half& half) {
+  const auto found =
+      std::ranges::find_if(halves, [&](const Half& other) { return other.resource != half.resource; });
+  return found == halves.end() ? nullptr : &*found;
+}
+
 bool is_complete(const Half& half) {
   return half.superblock && half.superblock->complete;
 }
@@ -41,25 +54,82 @@ tl::unexpected<Error> refuse_start(const std::string& mirror, const std::string&
                   complete == 1 ? shell_word(std::ranges::find_if(halves, is_complete)->resource) : "DISK"));
 }
 
-Result<std::vector<Half>> choose_survivor(const std::string& mirror, const std::vector<Half>& halves,
-                                          const MirrorRecord& record) {
-  const auto survivor = std::ranges::find_if(
-      halves, [&](const Half& half) { return same_disk(half.identity, record.survivor); });
-  if (survivor == halves.end())
+// M1
+Result<Halves> choose_recorded(const std::string& mirror, const Halves& halves, const MirrorRecord& record) {
+  const std::string& identity = record.survivor.empty() ? record.current.front() : record.survivor;
+  const auto found =
+      std::ranges::find_if(halves, [&](const Half& half) { return same_disk(half.identity, identity); });
+  if (found == halves.end())
     return refuse_start(
-        mirror, fmt::format("only disk {} has the current data, and it is not available", record.survivor),
-        halves);
-  if (!is_complete(*survivor))
-    return refuse_start(mirror, fmt::format("'{}' has no complete copy of the data", survivor->resource),
+        mirror, fmt::format("only disk {} has the current data, and it is not available", identity), halves);
+  if (!is_complete(*found))
+    return refuse_start(mirror, fmt::format("'{}' has no complete copy of the data", found->resource),
+                        halves);
+  const Half* other = other_half(halves, *found);
+  // The other half may have the only readable copy of these blocks.
+  if (record.survivor.empty() && found->superblock->bad_blocks &&
+      (other == nullptr || !supersedes(*found, *other)))
+    return refuse_start(mirror, fmt::format("'{}' has the current data, but has bad blocks", found->resource),
                         halves);
   // A record can be outdated after a rollback of the quorum LUN.
-  for (const Half& other : halves)
-    if (&other != &*survivor && ran_alone(other) && !same_disk(record.forced, record.survivor))
-      return refuse_start(mirror,
-                          fmt::format("the recorded survivor is '{}', but '{}' has run alone",
-                                      survivor->resource, other.resource),
-                          halves);
-  return std::vector{*survivor};
+  if (!record.survivor.empty() && other != nullptr && ran_alone(*other) &&
+      !same_disk(record.forced, identity))
+    return refuse_start(mirror,
+                        fmt::format("the recorded survivor is '{}', but '{}' has run alone", found->resource,
+                                    other->resource),
+                        halves);
+  return Halves{*found};
+}
+
+// M2
+Result<Halves> choose_by_superblocks(const std::string& mirror, const Halves& halves,
+                                     const MirrorRecord& record) {
+  const Half &a = halves[0], &b = halves[1];
+  const bool a_wins = supersedes(a, b), b_wins = supersedes(b, a);
+  if (a_wins != b_wins) return Halves{a_wins ? a : b};
+  if (!a_wins && is_complete(a) && is_complete(b) && same_array(a, b)) {
+    // A snapshot of a half has an equal superblock, but other data.
+    if (names(record.synced, a) != names(record.synced, b)) return Halves{names(record.synced, a) ? a : b};
+    if (a.superblock->bad_blocks != b.superblock->bad_blocks) return Halves{a.superblock->bad_blocks ? b : a};
+    return halves;
+  }
+  for (const Half& half : halves)
+    if (ran_alone(half) && same_disk(half.identity, record.forced)) return Halves{half};
+  return refuse_start(mirror,
+                      fmt::format(fmt::runtime(a_wins ? "'{}' and '{}' have each run alone"
+                                                      : "'{}' and '{}' are not the halves of one array"),
+                                  a.resource, b.resource),
+                      halves);
+}
+
+Result<Halves> choose_halves(const std::string& mirror, const Halves& halves, const MirrorRecord& record) {
+  if (!record.survivor.empty() || record.current.size() == 1) return choose_recorded(mirror, halves, record);
+  if (std::ranges::count_if(halves, is_complete) == 1) {
+    const Half& half = *std::ranges::find_if(halves, is_complete);
+    if (names(record.current, half) && !half.superblock->bad_blocks) return Halves{half};  // M3
+  }
+  if (halves.size() == 2) return choose_by_superblocks(mirror, halves, record);
+  return refuse_start(mirror, "one half is not available, and it may have newer data than the other", halves);
+}
+
+// M5
+Result<Halves> choose_requested(const std::string& mirror, const Halves& halves,
+                                const std::string& resource) {
+  const auto found = std::ranges::find(halves, resource, &Half::resource);
+  if (found != halves.end() && is_complete(*found)) return Halves{*found};
+  return fail(ErrorCode::not_found,
+              fmt::format("Cannot start mirror '{}' on '{}': the disk {}", mirror, resource,
+                          found == halves.end() ? "is not available" : "has no complete copy of the data"));
+}
+
+// M4. MD resyncs from the first slot.
+std::vector<std::string> current_halves(Halves halves) {
+  if (halves.front().superblock->slot != 0) std::ranges::reverse(halves);
+  const Superblock &first = *halves.front().superblock, &last = *halves.back().superblock;
+  if (first.bad_blocks) return {};
+  if (halves.size() == 1 || !first.clean || !last.clean || first.events != last.events)
+    return {halves.front().identity};
+  return {std::min(halves[0].identity, halves[1].identity), std::max(halves[0].identity, halves[1].identity)};
 }
 
 }  // namespace
@@ -82,32 +152,32 @@ std::optional<Superblock> parse_superblock(const std::string& examined) {
                                 !fields.contains("Recovery Offset") &&
                                 fields["Checksum"].ends_with("correct"),
                     .alone = first_word("Array State").find('.') != std::string::npos,
-                    .bad_blocks = fields["Bad Block Log"].find("bad blocks present") != std::string::npos};
+                    .bad_blocks = fields["Bad Block Log"].find("bad blocks present") != std::string::npos,
+                    .clean = fields["State"] == "clean",
+                    .slot = fields["Device Role"].ends_with(" 0") ? 0 : 1};
 }
 
-Result<std::vector<Half>> choose_halves(const std::string& mirror, const std::vector<Half>& halves,
-                                        const MirrorRecord& record) {
-  if (!record.survivor.empty()) return choose_survivor(mirror, halves, record);
-  if (halves.size() != 2)
-    return refuse_start(mirror, "one half is not available, and it may have newer data than the other",
-                        halves);
-  const Half &a = halves[0], &b = halves[1];
-  const bool a_wins = supersedes(a, b), b_wins = supersedes(b, a);
-  if (a_wins != b_wins) return std::vector{a_wins ? a : b};
-  if (!a_wins && is_complete(a) && is_complete(b) && same_array(a, b)) return halves;
-  for (const Half& half : halves)
-    if (ran_alone(half) && same_disk(half.identity, record.forced)) return std::vector{half};
-  return refuse_start(mirror,
-                      fmt::format(fmt::runtime(a_wins ? "'{}' and '{}' have each run alone"
-                                                      : "'{}' and '{}' are not the halves of one array"),
-                                  a.resource, b.resource),
-                      halves);
+Result<Start> plan_start(const std::string& mirror, const std::vector<Half>& halves,
+                         const MirrorRecord& record, const std::string& requested, bool may_guarantee) {
+  Start start{.record = record};
+  HOLDFAST_TRY(start.halves, requested.empty() ? choose_halves(mirror, halves, record)
+                                               : choose_requested(mirror, halves, requested));
+  MirrorRecord& next = start.record;
+  const Half& first = start.halves.front();
+  next.current = may_guarantee ? current_halves(start.halves) : std::vector<std::string>();
+  next.survivor = start.halves.size() == 1 ? first.identity : "";
+  // M4. The previous owner may still write to a half that this node has not reserved.
+  const Half* other = other_half(halves, first);
+  if (!requested.empty() || (record.survivor.empty() && (other == nullptr || ran_alone(*other)))) {
+    next.forced = next.survivor;
+    next.synced.clear();
+  }
+  return start;
 }
 
 bool needs_full_copy(const Half& returning, const MirrorRecord& record) {
-  const auto is_returning = [&](const std::string& disk) { return same_disk(disk, returning.identity); };
-  return std::ranges::none_of(record.synced, is_returning) || !record.forced.empty() ||
-         !is_complete(returning) || returning.superblock->alone || returning.superblock->bad_blocks;
+  return !names(record.synced, returning) || !record.forced.empty() || !is_complete(returning) ||
+         returning.superblock->alone || returning.superblock->bad_blocks;
 }
 
 }  // namespace holdfast::mirror

@@ -1,4 +1,4 @@
-// Decides which halves of a mirror have the current data. See docs/internals/protocols/mirror.md.
+// The rules M1 to M5 for the start of a mirror, as a pure function. See docs/internals/protocols/mirror.md.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +19,8 @@ struct Superblock {
   bool complete = false;   // active, and not being rebuilt
   bool alone = false;      // It lists the other half as missing.
   bool bad_blocks = false;
+  bool clean = false;  // No write was under way.
+  int slot = 0;
 };
 
 // Parses the output of `mdadm --examine`. Returns nothing if the disk has no superblock.
@@ -28,11 +30,18 @@ std::optional<Superblock> parse_superblock(const std::string& examined);
 struct Half {
   std::string resource, identity, device;
   std::optional<Superblock> superblock;  // only that of the resource's own array
+  bool is_silent = false;                // Its last check got no answer, so it may have lost its reservation.
 };
 
-// Returns the halves to assemble, out of the reserved and readable `halves` of the resource `mirror`.
-Result<std::vector<Half>> choose_halves(const std::string& mirror, const std::vector<Half>& halves,
-                                        const MirrorRecord& record);
+struct Start {
+  std::vector<Half> halves;  // to assemble
+  MirrorRecord record;       // to commit first
+};
+
+// `halves` are the reserved and readable disks of the resource `mirror`. `requested` is the resource that an
+// administrator has chosen as the survivor, or empty.
+Result<Start> plan_start(const std::string& mirror, const std::vector<Half>& halves,
+                         const MirrorRecord& record, const std::string& requested, bool may_guarantee);
 
 // True if a returning half may differ in blocks that the survivor's bitmap does not list.
 bool needs_full_copy(const Half& returning, const MirrorRecord& record);

@@ -42,9 +42,10 @@ TEST(StorageStacks, TheHalvesOfAMirrorAreAlternatives) {
   EXPECT_TRUE(run(tree, mirror_on("a|b")));
 }
 
-TEST(StorageStacks, AForcedStartRecordsItsHalf) {
+TEST(StorageStacks, BelowLevel5AForcedStartRecordsItsHalf) {
   Tree tree = cluster_with_two_disks();
   ASSERT_TRUE(run(tree, mirror_on("a|b")));
+  apply(tree, Edit().set("cluster", cluster::FunctionalLevel, 4).done());
   const auto force = [&](const char* mirror, const char* disk) {
     return run(tree, Asked(api::Command::RESOURCE_ONLINE, mirror).with("Survivor", disk));
   };
@@ -63,6 +64,32 @@ TEST(StorageStacks, AForcedStartRecordsItsHalf) {
                   .set("resources/m", resource::StateGeneration, 1)
                   .done());
   EXPECT_FALSE(force("m", "a")) << "the mirror is online";
+}
+
+TEST(StorageStacks, AForcedStartIsARequestThatOtherCommandsEnd) {
+  using C = api::Command;
+  for (const Asked& other :
+       {Asked(C::GROUP_OFFLINE, "db"), Asked(C::RESOURCE_OFFLINE, "b"), Asked(C::RESOURCE_ONLINE, "m"),
+        Asked(C::RESOURCE_ONLINE, "m").with("WithdrawSurvivor", "1"),
+        Asked(C::RESOURCE_SET, "b").with("Device", "naa.600c")}) {
+    Tree tree = cluster_with_two_disks();
+    apply(tree, Edit().set("cluster", cluster::FunctionalLevel, 5).done());
+    ASSERT_TRUE(run(tree, mirror_on("a|b")));
+    ASSERT_TRUE(run(tree, Asked(C::RESOURCE_ONLINE, "m").with("Survivor", "b")));
+    EXPECT_EQ(tree.get("resources/m", resource::Chosen), "");
+    EXPECT_EQ(tree.get("resources/m", resource::SurvivorRequest), "b");
+    ASSERT_TRUE(run(tree, other));
+    EXPECT_EQ(tree.get("resources/m", resource::SurvivorRequest), "");
+  }
+}
+
+TEST(StorageStacks, ANewDeviceWithdrawsTheGuarantee) {
+  Tree tree = cluster_with_two_disks();
+  ASSERT_TRUE(run(tree, mirror_on("a|b")));
+  const MirrorRecord record{.synced = {"naa.600a", "naa.600b"}, .current = {"naa.600a", "naa.600b"}};
+  apply(tree, Edit().set("resources/m", resource::Chosen, record.text()).done());
+  ASSERT_TRUE(run(tree, Asked(api::Command::RESOURCE_SET, "b").with("Device", "naa.600c")));
+  EXPECT_EQ(tree.get("resources/m", resource::Chosen), MirrorRecord{.synced = record.synced}.text());
 }
 
 TEST(StorageStacks, TheOnlyCompleteHalfIsProtected) {

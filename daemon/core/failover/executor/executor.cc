@@ -352,7 +352,7 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
   }
   if (local.wanted) choose_monitor(resource, local);  // The monitor starts while the providers come online.
   // A running dependent still belongs to the previous start of this resource.
-  if (!provided(run, i) || alternative_comes(resource) || needed(run, i) ||
+  if (!provided(run, i) || awaits_provider(resource) || needed(run, i) ||
       !may_start(run, resource, local, now))
     return;
   if (!std::exchange(local.wanted, true)) choose_monitor(resource, local);
@@ -395,6 +395,7 @@ void Executor::send(const std::string& name, Local& local, monitor::Order::Actio
   if (action == monitor::Order::ONLINE) {
     order.set_expires_boottime_ns(static_cast<uint64_t>((now + order_valid).ns));
     local.start.is_handover = order.handed_over();
+    local.start.survivor_request = survivor_request(name);
     local.context = context_hash(order);
     add_first_start(host_.database(), name, &order);  // after the hash, because it must cause no refresh
   }

@@ -95,6 +95,7 @@ class Executor {
     uint64_t restart = 0;  // The restart request that it fulfils.
     std::string claim;     // The object that it uses. Empty if there is none, or after an adoption.
     std::optional<failover::StartSettings> settings;  // Unknown after an adoption.
+    uint64_t survivor_request = 0;                    // The SurvivorRequestedAt that it grants.
   };
   struct Outage {                  // of a disk, or of the disks below a resource
     Instant since;                 // Never, unless the resource is a disk that does not answer.
@@ -184,6 +185,15 @@ class Executor {
   static bool needed(const GroupRun& run, size_t i);
   static bool storage_has_failed(const GroupRun& run, size_t i);
   bool alternative_comes(const failover::ResourceFacts& resource) const;
+
+  // executor_mirror.cc
+  void add_mirror_parameters(const std::string& name, monitor::Order* order) const;
+  uint64_t survivor_request(const std::string& name) const;
+  bool has_new_record(const std::string& name, const Local& local) const;
+  bool add_record(Edit& edit, const std::string& name, const Local& local) const;
+  void end_survivor_request(Edit& edit, const std::string& name, ResourceState state) const;
+  bool awaits_provider(const failover::ResourceFacts& resource) const;
+
   static bool restart_is_due(const GroupRun& run, size_t i);
 
   // executor_relations.cc

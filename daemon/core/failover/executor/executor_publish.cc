@@ -8,6 +8,7 @@
 #include "model/properties/fields.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
+#include "model/state/mirror.h"
 #include "model/state/parameters.h"
 #include "model/state/storage_stack.h"
 #include "proto/published.h"
@@ -47,6 +48,7 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
   if (!group.previous_owner.is_none() && group.generation > 1)
     order.set_victim_key(ReservationKey::make(host_.cluster_tag(), counter - 1, group.previous_owner).value);
   add_parameters(tree, name, &order);
+  if (facts.type == md_mirror::type_name) add_mirror_parameters(name, &order);
   const auto add_provider = [&](const std::string& provider, const std::string& prefix) {
     auto it = locals_.find(provider);
     if (it == locals_.end()) return;
@@ -82,7 +84,7 @@ size_t Executor::context_hash(const monitor::Order& order) {
 
 // A monitor of an earlier release refuses this order, and on_report() ignores that answer.
 void Executor::refresh(const std::string& name, Local& local) {
-  if (!online(local) || local.replaced || !ready(local)) return;
+  if ((!online(local) && local.machine.chosen().empty()) || local.replaced || !ready(local)) return;
   monitor::Order order;
   fill_online(order, name);
   if (const size_t hash = context_hash(order); std::exchange(local.context, hash) == hash) return;
@@ -133,7 +135,11 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
     // This is stored so that the next owner knows it. An administrator's setting takes precedence.
     const bool alone = local.alone && !key.find(resource::SeparateMonitor);
     if (alone) edit.set(path, resource::SeparateMonitor, uint64_t{1});
-    if (known == state && same_message && same_restarts && (same_published || !current) && !alone) continue;
+    const bool has_record = add_record(edit, name, local);
+    if (known == state && same_message && same_restarts && (same_published || !current) && !alone &&
+        !has_record)
+      continue;
+    if (known != state) end_survivor_request(edit, name, local.machine.visible_state());
     edit.require_key(path)
         .set(path, resource::State, state)
         .set(path, resource::StateGeneration, group.generation)
@@ -145,9 +151,8 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
     if (online && !local.start.ordered_at.is_never())
       edit.set(path, resource::OnlineMs,
                static_cast<uint64_t>((local.machine.online_since() - local.start.ordered_at).ms()));
-    if (const auto chosen = published_value(local.machine.published(), published_name::chosen);
-        online && chosen != key.get(resource::Chosen))
-      edit.set(path, resource::Chosen, chosen);
+    if (online && local.machine.chosen().empty() && key.find(resource::Chosen) != nullptr)
+      edit.set(path, resource::Chosen, std::string());
     if (online && !local.machine.published().empty())
       edit.set(path, resource::Published, local.machine.published());
     else if (key.find(resource::Published) && !outlives_it(key))
@@ -181,7 +186,7 @@ void Executor::publish(const GroupRun& run, const std::vector<std::string>& reso
   if (busy_.count(group.name)) return;
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
-  bool settled = true, ended = true;
+  bool settled = true, ended = true, is_awaited = false;
   const bool kept = std::all_of(resources.begin(), resources.end(),
                                 [&](const std::string& name) { return host_.files_kept(name); });
   std::string stuck;
@@ -189,6 +194,7 @@ void Executor::publish(const GroupRun& run, const std::vector<std::string>& reso
     const Local& local = locals_.at(name);
     if (local.group != group.name) return;
     settled = settled && !local.machine.is_pending();
+    is_awaited = is_awaited || has_new_record(name, local);
     // No other node starts the resource while the database has a `Left` note for it (R7).
     ended = ended && !active(local) && local.told.empty() && host_.files_kept(name);
     const bool is_retried = local.machine.is<Machine::Terminating>() && !local.told.empty();
@@ -205,7 +211,7 @@ void Executor::publish(const GroupRun& run, const std::vector<std::string>& reso
     add_pending_changes(edit, name);
   }
   end_supervision(edit, group, resources, now);
-  bool urgent = add_activity(edit, run) || settled;
+  bool urgent = add_activity(edit, run) || settled || is_awaited;
   // R5: a statement about the whole group must not apply to a later move.
   const auto about_group = [&](const std::string& text) {
     edit.require_unchanged(path, Sequence{tree.find(path)->changed_at});

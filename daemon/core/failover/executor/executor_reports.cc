@@ -36,7 +36,7 @@ void Executor::on_report(monitor::Report report, Instant now, bool is_adoption) 
   settle(name, local, now);
   // Only progress and success leave the rest of the group's evaluation valid.
   if (!was_pending || machine.has_failed() || machine.is<Machine::Terminating, Machine::StopFailed>() ||
-      report.state() == monitor::FAILED)
+      report.state() == monitor::FAILED || (machine.is_pending() && !machine.chosen().empty()))
     runs_.erase(local.group);
 }
 

@@ -47,6 +47,11 @@ Instant ResourceMachine::deadline() const {
       state_);
 }
 
+std::string ResourceMachine::chosen() const {
+  if (const auto* starting = std::get_if<Starting>(&state_)) return starting->proposed;
+  return is<Online>() ? published_value(published_, published_name::chosen) : "";
+}
+
 ResourceState ResourceMachine::visible_state() const {
   if (is<Offline>()) return ResourceState::offline;
   if (is<Online>()) return ResourceState::online;
@@ -133,6 +138,7 @@ void ResourceMachine::on_progress(const monitor::Report& report, const ResourceF
   auto* starting = std::get_if<Starting>(&state_);
   if (starting == nullptr) return;
   starting->deadline = std::max(starting->deadline, now + facts.pending_timeout);
+  starting->proposed = published_value(published_by(report), published_name::proposed);
   if (const auto cause = published_value(published_by(report), published_name::waiting);
       !cause.empty() && cause != message_)
     tell("OnlinePending", message_ = cause);

@@ -26,7 +26,8 @@ class ResourceMachine {
   struct Exhausted {};  // No restart is left.
   // In these states, the resource may be running. With `has_failed`, its stop counts as a failure.
   struct Starting {
-    Instant deadline;  // Each deadline backs up a timeout of the monitor.
+    Instant deadline;           // Each deadline backs up a timeout of the monitor.
+    std::string proposed = {};  // The start waits until this value is committed as Chosen.
   };
   struct Online {
     bool must_fail = false;  // An administrator has requested a failure.
@@ -82,6 +83,8 @@ class ResourceMachine {
   size_t failures() const { return failures_.size(); }
   const std::string& message() const { return message_; }
   const std::vector<std::string>& published() const { return published_; }
+  // The value that the plug-in wants to have stored as Chosen, or an empty string.
+  std::string chosen() const;
   std::vector<Event> take_events() { return std::exchange(events_, {}); }
 
   // `action` is ONLINE, OFFLINE or TERMINATE.

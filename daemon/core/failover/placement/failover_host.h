@@ -45,6 +45,7 @@ class FailoverHost {
   virtual Instant member_since(NodeId) const { return {}; }
   // True while no member reaches the quorum LUN, so that no update can be committed.
   virtual bool updates_stalled() const { return false; }
+  virtual std::string quorum_device() const { return {}; }  // without secrets
 
   // Sends the transaction to the locker. `done` is called once, after the commit or a final refusal. The host
   // then reads next_deadline() again.

@@ -77,6 +77,7 @@ int group_list(Context&, const NoOptions&);
 int group_show(Context&, const ShowOptions&);
 int resource_list(Context&, const NoOptions&);
 int resource_show(Context&, const ShowOptions&);
+int resource_wait(Context&, const ShowOptions&);  // resource_wait.cc
 int quorum_status(Context&, const NoOptions&);
 int version(Context&, const NoOptions&);
 struct EventsOptions {

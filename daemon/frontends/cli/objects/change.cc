@@ -328,7 +328,20 @@ int resource_online(Context& c, const ChangeOptions& o) {
       return no;
     add(command, "Survivor", o.target);
   }
-  return run(c, command, o, true, named("resource", o) + " is online", place_of_resource(o.object));
+  const int exit_code =
+      run(c, command, o, true, named("resource", o) + " is online", place_of_resource(o.object));
+  if (exit_code == exit_ok || o.target.empty()) return exit_code;
+  // The request must not overwrite a half after this command has reported a failure.
+  command.clear_properties();
+  add(command, "WithdrawSurvivor", "1");
+  const auto withdrawn =
+      connect(c).and_then([&](auto client) { return client.command(command, service_timeout); });
+  if (!withdrawn && withdrawn.error().code != ErrorCode::not_found &&
+      withdrawn.error().code != ErrorCode::invalid_argument &&
+      withdrawn.error().code != ErrorCode::permission)
+    print_warning(c, fmt::format("Cannot withdraw the request: {}. Run: holdfast resource offline {}",
+                                 withdrawn.error().text(), shell_word(o.object)));
+  return exit_code;
 }
 int resource_offline(Context& c, const ChangeOptions& o) {
   return run(c, make(C::RESOURCE_OFFLINE, o), o, true, named("resource", o) + " is offline");

@@ -13,6 +13,7 @@
 #include "iscsi/block/md_array.h"
 #include "iscsi/block/partitions.h"
 #include "kmod/user/gate.h"
+#include "kmod/user/mirror_gate.h"
 
 namespace holdfast::storage {
 namespace {
@@ -46,7 +47,11 @@ std::string published_name(const std::vector<ProvidedDisk>& disks, const std::st
     if (partition != provided.partitions.end()) return partition->second;
     if (identity && same_disk(*identity, provided.identity)) return provided.device;
   }
-  return configured;
+  // Likewise, the names of an MD array would bypass its mirror gate.
+  std::error_code ignored;
+  const std::string gate =
+      gates::find_mirror_gate(std::filesystem::canonical(configured, ignored).filename());
+  return gate.empty() ? configured : gate;
 }
 
 // Follows partitions, device mapper and MD down to the disks. `entry` is a block device in /sys.

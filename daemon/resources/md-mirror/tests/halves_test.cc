@@ -20,10 +20,10 @@ Half half(const std::string& name, Kind kind, uint64_t events = 10) {
 }
 
 std::string started(const std::vector<Half>& halves, const MirrorRecord& record = {}) {
-  const auto chosen = choose_halves("m", halves, MirrorRecord::parse(record.text()));
+  const auto chosen = plan_start("m", halves, MirrorRecord::parse(record.text()), "", true);
   if (!chosen) return "refused";
   std::string names;
-  for (const Half& one : *chosen) names += one.resource;
+  for (const Half& one : chosen->halves) names += one.resource;
   return names;
 }
 
@@ -66,6 +66,48 @@ TEST(Halves, ContradictionsNeedAnAdministrator) {
 
 TEST(Halves, AForcedHalfLosesOnceItsCopyHasRunAlone) {
   EXPECT_EQ(started({half("a", Kind::mirrored), half("b", Kind::alone, 11)}, {.forced = "naa.a"}), "b");
+}
+
+TEST(Halves, ACurrentHalfStartsAloneAndOverrulesTheOther) {
+  const MirrorRecord both{.synced = {"naa.a", "naa.b"}, .current = {"naa.a", "naa.b"}};
+  const MirrorRecord next = plan_start("m", {half("b", Kind::mirrored)}, both, "", true).value().record;
+  EXPECT_EQ(next.text(), "survivor=naa.b|forced=naa.b|serial=|current=naa.b");
+  EXPECT_EQ(started({half("a", Kind::alone, 50), half("b", Kind::alone)}, next), "b");
+  EXPECT_EQ(started({half("a", Kind::alone, 50)}, next), "refused");
+  EXPECT_TRUE(plan_start("m", {half("b", Kind::mirrored)}, both, "", false).value().record.current.empty());
+}
+
+TEST(Halves, BadBlocksDecideOnlyBetweenEqualHalves) {
+  Half damaged = half("a", Kind::mirrored);
+  damaged.superblock->bad_blocks = true;
+  EXPECT_EQ(started({damaged}, {.current = {"naa.a", "naa.b"}}), "refused");
+  EXPECT_EQ(started({damaged, half("b", Kind::mirrored)}), "b");
+  EXPECT_EQ(started({damaged, half("b", Kind::mirrored)}, {.current = {"naa.a"}}), "refused");
+  damaged.superblock->alone = true;
+  EXPECT_EQ(started({damaged, half("b", Kind::mirrored)}), "a");
+}
+
+TEST(Halves, ASnapshotOfAHalfIsNotEqualToTheOtherHalf) {
+  EXPECT_EQ(started({half("c", Kind::mirrored), half("b", Kind::mirrored)}, {.synced = {"naa.a", "naa.b"}}),
+            "b");
+}
+
+TEST(Halves, AfterACrashOnlyTheSourceOfTheResyncIsCurrent) {
+  std::vector halves = {half("a", Kind::mirrored), half("b", Kind::mirrored)};
+  halves[0].superblock->slot = 1;
+  const auto current = [&] {
+    return join(plan_start("m", halves, {}, "", true).value().record.current, " ");
+  };
+  EXPECT_EQ(current(), "naa.b");
+  for (Half& one : halves) one.superblock->clean = true;
+  EXPECT_EQ(current(), "naa.a naa.b");
+}
+
+TEST(Halves, ARequestNeedsACompleteHalf) {
+  const std::vector halves = {half("a", Kind::rebuilding), half("b", Kind::mirrored)};
+  EXPECT_FALSE(plan_start("m", halves, {}, "a", true));
+  EXPECT_FALSE(plan_start("m", halves, {}, "c", true));
+  EXPECT_EQ(plan_start("m", halves, {.survivor = "naa.a"}, "b", true).value().record.forced, "naa.b");
 }
 
 TEST(Halves, TheBitmapIsTrustedOnlyForAHalfThatFellBehind) {

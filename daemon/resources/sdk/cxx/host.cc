@@ -19,6 +19,20 @@ Status Host::record(const char* kind, const std::string& key, const std::string&
   return {};
 }
 
+Status Host::commit(const std::string& value, Duration timeout) const {
+  const Instant deadline = uptime_now() + timeout;
+  const KeepWaiting keep_waiting = pending("Waiting for an update of the cluster database.");
+  while (h_->commit(h_, value.c_str()) == 0) {
+    if (!keep_waiting()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
+    if (uptime_now() >= deadline)
+      return fail(ErrorCode::timeout,
+                  fmt::format("Cannot update the cluster database within {} ms", timeout.ms()), 0,
+                  "Check the quorum with: holdfast quorum status");
+    sleep_for(Duration::milliseconds(5));
+  }
+  return {};
+}
+
 bool Host::sleep(Duration time) const {
   for (Instant until = uptime_now() + time; uptime_now() < until;) {
     if (cancelled()) return false;

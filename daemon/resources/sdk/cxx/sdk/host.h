@@ -19,6 +19,9 @@ class Host {
   void request_check() const {
     if (h_->size > offsetof(holdfast_host, request_check)) h_->request_check(h_);
   }
+  bool can_commit() const { return h_->size > offsetof(holdfast_host, commit); }
+  // During online: waits until the cluster has stored `value` as "Chosen". After an error it may still do so.
+  Status commit(const std::string& value, Duration timeout) const;
   void publish(const char* name, const std::string& value) const { h_->publish(h_, name, value.c_str()); }
   // An empty value withdraws the name.
   void publish_if_set(const char* name, const std::string& value) const {

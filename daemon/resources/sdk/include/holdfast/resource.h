@@ -141,6 +141,9 @@ struct holdfast_host {
   void (*forget)(const struct holdfast_host*, const char* kind, const char* key);
   /* Asks for an is_alive call as soon as possible. Older monitors lack this function: check `size`. */
   void (*request_check)(const struct holdfast_host*);
+  /* During online: asks the cluster to store `value` as "Chosen". Returns 0 until it is committed, so call it
+   * repeatedly. Each start needs a new value. Older monitors lack this function: check `size`. */
+  int (*commit)(const struct holdfast_host*, const char* value);
 };
 
 struct holdfast_plugin {

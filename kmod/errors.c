@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Counts the failed requests of each write gate for the mirror gate above it. */
+#include "errors.h"
+
+#include <linux/bio.h>
+#include <linux/mutex.h>
+#include <linux/slab.h>
+#include <linux/string.h>
+
+/* Protects the list, and `tables` and `users` of all entries. */
+static DEFINE_MUTEX(errors_lock);
+static LIST_HEAD(all_errors);
+
+enum error_kind error_kind_of(struct bio *bio)
+{
+	if (bio->bi_opf & REQ_PREFLUSH)
+		return ERROR_FLUSH;
+	/* A discard promises nothing about the contents, and many disks refuse it. */
+	if (bio_op(bio) == REQ_OP_DISCARD)
+		return ERROR_IGNORED;
+	return op_is_write(bio_op(bio)) ? ERROR_WRITE : ERROR_READ;
+}
+
+void errors_add(struct gate_errors *errors, enum error_kind kind)
+{
+	if (kind == ERROR_IGNORED)
+		return;
+	atomic64_inc(&errors->count[kind]);
+	/* The count must be visible before MD can complete any request that follows from the error. */
+	smp_mb__after_atomic();
+}
+
+u64 errors_total(struct gate_errors *errors)
+{
+	return atomic64_read(&errors->count[ERROR_READ]) + atomic64_read(&errors->count[ERROR_WRITE]) +
+	       atomic64_read(&errors->count[ERROR_FLUSH]);
+}
+
+static struct gate_errors *find_errors(const char *device)
+{
+	struct gate_errors *errors;
+
+	list_for_each_entry(errors, &all_errors, node)
+		if (!strcmp(errors->device, device))
+			return errors;
+	return NULL;
+}
+
+struct gate_errors *errors_attach(const char *device)
+{
+	struct gate_errors *errors;
+
+	mutex_lock(&errors_lock);
+	errors = find_errors(device);
+	if (!errors) {
+		errors = kzalloc(sizeof(*errors), GFP_KERNEL);
+		if (!errors)
+			goto unlock;
+		snprintf(errors->device, sizeof(errors->device), "%s", device);
+		list_add(&errors->node, &all_errors);
+	}
+	errors->tables++;
+	errors->users++;
+unlock:
+	mutex_unlock(&errors_lock);
+	return errors;
+}
+
+void errors_detach(struct gate_errors *errors)
+{
+	mutex_lock(&errors_lock);
+	if (--errors->tables == 0) {
+		errors_add(errors, ERROR_WRITE);
+		list_del(&errors->node);
+	}
+	mutex_unlock(&errors_lock);
+	errors_put(errors);
+}
+
+struct gate_errors *errors_get(const char *device)
+{
+	struct gate_errors *errors;
+
+	mutex_lock(&errors_lock);
+	errors = find_errors(device);
+	if (errors)
+		errors->users++;
+	mutex_unlock(&errors_lock);
+	return errors;
+}
+
+void errors_put(struct gate_errors *errors)
+{
+	mutex_lock(&errors_lock);
+	if (--errors->users == 0)
+		kfree(errors);
+	mutex_unlock(&errors_lock);
+}
