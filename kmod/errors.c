@@ -3,9 +3,13 @@
 #include "errors.h"
 
 #include <linux/bio.h>
+#include <linux/jiffies.h>
 #include <linux/mutex.h>
 #include <linux/slab.h>
 #include <linux/string.h>
+
+/* Much longer than the idle time after which MD marks an array as clean. */
+#define REFUSAL_TIME (5 * HZ)
 
 /* Protects the list, and `tables` and `users` of all entries. */
 static DEFINE_MUTEX(errors_lock);
@@ -25,6 +29,8 @@ void errors_add(struct gate_errors *errors, enum error_kind kind)
 {
 	if (kind == ERROR_IGNORED)
 		return;
+	if (kind == ERROR_FLUSH && READ_ONCE(errors->users) > READ_ONCE(errors->tables))
+		atomic64_set(&errors->refuses_until, get_jiffies_64() + REFUSAL_TIME);
 	atomic64_inc(&errors->count[kind]);
 	/* The count must be visible before MD can complete any request that follows from the error. */
 	smp_mb__after_atomic();
@@ -34,6 +40,11 @@ u64 errors_total(struct gate_errors *errors)
 {
 	return atomic64_read(&errors->count[ERROR_READ]) + atomic64_read(&errors->count[ERROR_WRITE]) +
 	       atomic64_read(&errors->count[ERROR_FLUSH]);
+}
+
+bool errors_refuse_writes(struct gate_errors *errors)
+{
+	return get_jiffies_64() < (u64)atomic64_read(&errors->refuses_until);
 }
 
 static struct gate_errors *find_errors(const char *device)

@@ -175,6 +175,8 @@ static int gate_map(struct dm_target *target, struct bio *bio)
 			return refuse(gate, bio);
 		return DM_MAPIO_REMAPPED;
 	}
+	if (unlikely(errors_refuse_writes(gate->errors)))
+		return refuse(gate, bio);
 	/*
 	 * Counted before the clock is read, both inside one section: drain waits for the sections.
 	 */

@@ -72,6 +72,17 @@ def lose_link(cluster):
     return restore
 
 
+def runs_on_one_half(cluster):
+    """Asks each node, because a node that is cut off has an outdated database."""
+    for node in cluster.nodes:
+        if node.running and node.run("grep -q '\\[2/1\\]' /proc/mdstat && holdfast cluster status --json").rc == 0:
+            status = cluster.status(node)
+            members = [other["name"] for other in status["nodes"] if other["state_text"] == "Up"]
+            if status["phase"] == "member" and members == [node.name] and cluster.owner(node, "twin") is node:
+                return True
+    return False
+
+
 def test_the_status_shows_the_guarantee(cluster):
     owner, _ = cluster.owner_and_other("twin")
     assert "[guarantee on]" in cluster.holdfast("resource list")
@@ -106,9 +117,9 @@ def test_the_service_survives_the_loss_of(cluster, loss, tmp_path, figures):
             begun = time.monotonic()
             restore = lose_link(cluster) if loss == "the link" else lose_room(cluster, owner if "owner" in loss else standby)
             try:
+                cluster.wait("the service runs on one half", lambda: runs_on_one_half(cluster), 300)
                 client.progress()
-                client.progress()
-                figures(f"{loss}: 40 more records after {time.monotonic() - begun:.0f} s")
+                figures(f"{loss}: serves from one half after {time.monotonic() - begun:.0f} s")
             finally:
                 restore()
             wait_guarantee(cluster)

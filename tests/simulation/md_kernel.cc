@@ -65,7 +65,8 @@ bool MdKernel::request(const std::string& device, uint64_t gates::Errors::*kind)
       !half.is_closed &&
       !(half.grant && gate_state(*half.grant, machine_.kernel_clock()) == GateState::closed) &&
       half.target->reaches(machine_.id, 0) &&
-      (is_read || half.target->lun.holder_key().node().value == static_cast<uint64_t>(machine_.id));
+      (is_read || (time_.now() >= half.refuses_until &&
+                   half.target->lun.holder_key().node().value == static_cast<uint64_t>(machine_.id)));
   if (!succeeds) ++(half.errors.*kind);
   return succeeds;
 }
@@ -164,6 +165,8 @@ void MdKernel::write_to_half(Write& write) {
   // MD ignores a failed flush. Only the mirror gate can notice that the disk has lost the write.
   if (is_guarding() && std::exchange(half.fails_flush, false)) {
     ++errors.flushes;
+    if (array_->gate->watch->contains(device))
+      halves_.at(device).refuses_until = time_.now() + Duration::seconds(5);
   } else {
     half.blocks.at(write.block) = write.value;
     half.bad_blocks.erase(write.block);
@@ -227,10 +230,13 @@ void MdKernel::copy_block() {
 
 Status MdKernel::mount() {
   if (!array_ || array_->is_broken) return fail(ErrorCode::io, "the array does not work");
+  // MD tries to rewrite a block that it cannot read.
+  for (Member& member : array_->members)
+    if (member.in_sync && !request(member.device, &gates::Errors::reads) &&
+        !request(member.device, &gates::Errors::writes))
+      drop(member);
   std::vector<Member> sources = array_->members;
-  std::erase_if(sources, [&](const Member& one) {
-    return !one.in_sync || !request(one.device, &gates::Errors::reads);
-  });
+  std::erase_if(sources, [&](const Member& one) { return !one.in_sync || array_->is_broken; });
   if (sources.empty()) return fail(ErrorCode::io, "the array cannot be read");
   // During a resync MD reads from the first slot, and otherwise from any half.
   std::ranges::sort(sources, {}, &Member::slot);
@@ -284,6 +290,8 @@ class MdKernel::Operations final : public mirror::Array {
   std::set<std::string> storage_system(const std::string& disk) override {
     return {disk.starts_with("naa.") ? disk : "quorum"};
   }
+
+  std::vector<std::string> disks_of(const std::string&) override { return {}; }
 
   Status stop(const std::string& uuid, bool by_force, const mirror::Limits&) override {
     if (uuid.empty() || !kernel_->array_) return {};

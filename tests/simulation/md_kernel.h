@@ -71,6 +71,7 @@ class MdKernel : public std::enable_shared_from_this<MdKernel> {
     bool is_closed = false;
     gates::Errors errors;
     Instant silent_since;
+    Instant refuses_until;  // after a failed flush
   };
   struct Member {
     std::string device;

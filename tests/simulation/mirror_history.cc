@@ -28,6 +28,8 @@ class MirrorHistory final : public Driver {
         give_command();
       pass(random_.chance(50) ? 1500 : 15'000);
       if (random_.chance(35)) repair();
+      if (const int member = world_.any_member(); member != 0 && (!backup_ || random_.chance(20)))
+        backup_ = world_.service(member).stored_replica();
     }
     world_.on_trace = nullptr;
     if (is_sound()) recover();
@@ -41,6 +43,7 @@ class MirrorHistory final : public Driver {
   }
   // Returns true if the command succeeds.
   bool await_command(const std::string& words) {
+    world_.run(Duration::milliseconds(500));  // for the answers to earlier commands
     answer_.reset();
     command(words + " wait");
     return world_.run_until([&] { return answer_.has_value(); }, Duration::seconds(60)) &&
@@ -206,6 +209,8 @@ class MirrorHistory final : public Driver {
   // The unused LUN may be an earlier half.
   void replace(const std::string& half) {
     if (!await_command(fmt::format("RESOURCE_OFFLINE {} -", half))) return;
+    // Only the guarantee tells which disk an offline mirror needs.
+    if (!world_.is_online("g1") && record().current.empty() && record().survivor.empty()) return;
     const int unused = 6 - (lun_of("a")[0] - '0') - (lun_of("b")[0] - '0');
     has_replaced_ = true;
     command(fmt::format("RESOURCE_SET {} - Device=naa.600{}", half, unused));
@@ -226,22 +231,21 @@ class MirrorHistory final : public Driver {
     command("GROUP_ONLINE g1 -");
   }
 
-  // The backup names both halves as current, although one has fallen behind since.
+  // The record in the backup is outdated, and the half that is ahead is away at the next start.
   void rebuild_from_old_state() {
-    if (!world_.together()) return;
-    const auto backup = world_.service(world_.any_member()).stored_replica();
     core::Tree old;
-    if (!backup || !old.load(backup->tree()) ||
-        MirrorRecord::parse(old.get("resources/m", core::resource::Chosen)).current.size() != 2)
+    if (!backup_ || !old.load(backup_->tree()) || !old.exists("resources/fs") || has_replaced_ ||
+        !world_.together())
       return;
+    has_lost_record_ = true;
     const std::string half = any_half(), behind = lun_of(half), ahead = lun_of(half == "a" ? "b" : "a");
     cut_from_all(behind);
     world_.run(Duration::seconds(8));
     for (int node = 1; node <= world_.nodes(); ++node) act_on(node, "power-off");
     world_.run(Duration::seconds(10));
-    world_.rebuild_quorum(backup.get(), "/dev/first");
+    world_.rebuild_quorum(backup_.get(), "/dev/first");
     repair();
-    cut_from_all(ahead);
+    if (random_.chance(70)) cut_from_all(ahead);
     pass(60'000);
   }
 
@@ -255,17 +259,20 @@ class MirrorHistory final : public Driver {
     if (random_.chance(50)) pass(20'000);
   }
 
-  // With both halves, only a replaced half or bad blocks may leave a choice to the administrator.
+  // With both halves, only a replaced half, a lost record or bad blocks may leave a choice to the
+  // administrator.
   void recover() {
     is_recovering_ = true;
     world_.heal();
     for (auto& [target, half] : disks_.images) half.fails_read = half.fails_write = half.fails_flush = false;
     await("the return of the nodes", Duration::seconds(120), [&] { return world_.together(); });
+    world_.run(Duration::seconds(15));  // Commands that have waited for the quorum end.
     bool is_online = false;
     for (int attempt = 0; attempt < 3 && is_sound() && !is_online; ++attempt)
       is_online = await_command("GROUP_ONLINE g1 -");
     if (!is_online)
-      return expect(has_bad_blocks_ || has_replaced_, "the group does not start with both halves");
+      return expect(has_bad_blocks_ || has_replaced_ || has_lost_record_,
+                    "the group does not start with both halves");
     if (has_bad_blocks_) return;
     await("the copy", Duration::seconds(180), [&] {
       const MirrorRecord now = record();
@@ -281,7 +288,8 @@ class MirrorHistory final : public Driver {
 
   const bool has_gates_;
   MirrorDisks& disks_;
-  bool has_bad_blocks_ = false, has_replaced_ = false, is_recovering_ = false;
+  std::shared_ptr<const disk::Checkpoint> backup_;
+  bool has_bad_blocks_ = false, has_replaced_ = false, has_lost_record_ = false, is_recovering_ = false;
 };
 
 }  // namespace

@@ -184,6 +184,7 @@ void AvailableRule::observe(bool applies) {
     for (int node = 1; node <= world_.nodes(); ++node)
       if (!applies || !could_run(group, node)) outage.unsuitable.insert(node);
     if (has_failure(group) || services_.is_broken(group, group.owner)) outage.tried.insert(group.owner);
+    outage.tried.insert(group.retried_on.begin(), group.retried_on.end());
     const auto remedy = applies ? find_remedy(group, outage.tried) : std::nullopt;
     if (!remedy) {
       outage.deadline.reset();

@@ -121,6 +121,8 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
     group.failed_on.insert(static_cast<int>(node.value));
   for (const NodeId node : NodeSet(key.number("TriedOn")))
     group.tried_on.insert(static_cast<int>(node.value));
+  for (const NodeId node : NodeSet(key.number("RetriedOn")))
+    group.retried_on.insert(static_cast<int>(node.value));
   group.generation = facts.generation;
   group.retries = key.number("Retries");
   group.failbacks = key.number("FailbackCount");

@@ -53,8 +53,9 @@ class Services {
     bool is_outside_failback_window = false;  // on at least one wall clock
     int owner = 0;
     uint64_t generation = 0, failovers = 0, failbacks = 0, retries = 0;
-    std::set<int> failed_on;  // A relation does not move the group back to these nodes.
-    std::set<int> tried_on;   // The failed resource has failed on these nodes too.
+    std::set<int> failed_on;   // A relation does not move the group back to these nodes.
+    std::set<int> tried_on;    // The failed resource has failed on these nodes too.
+    std::set<int> retried_on;  // A return of these nodes causes no further retry before the next timed retry.
     bool has_failed = false, is_moving = false, may_return = false;
     // Maintenance, a failed stop, a repair or AwaitReset may rightly keep the group where it is.
     bool is_exempt = false;

@@ -262,6 +262,7 @@ Status Planner::group_offline() {
   for (const auto& resource : tree_.resources_of(object_)) {
     edit_.require_key(resource_path(resource));
     follow_group(resource);
+    request_report_if_starting(resource);
   }
   note_dependents(object_, false);
   wait_for(Wait::Kind::group_offline, object_);

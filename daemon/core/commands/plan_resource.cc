@@ -11,6 +11,7 @@
 #include "model/state/facts.h"
 #include "model/state/left.h"
 #include "model/state/mirror.h"
+#include "model/state/report_request.h"
 #include "model/state/storage_stack.h"
 
 namespace holdfast::core {
@@ -436,6 +437,15 @@ void Planner::raise_generation_floor(uint64_t counter) {
   edit_.set("cluster", cluster::GenerationFloor, counter);
 }
 
+// See model/state/report_request.h.
+void Planner::request_report_if_starting(const std::string& resource) {
+  const std::string key = group_path(tree_.get(resource_path(resource), resource::Group));
+  if (tree_.get("cluster", cluster::FunctionalLevel) >= group::level_of_report_requests &&
+      context_.members.contains(NodeId{tree_.get(key, group::Owner)}) && wanted_online(tree_, resource) &&
+      effective_resource_state(tree_, context_.members, resource) == ResourceState::offline)
+    put(key, group::ReportRequested, 1);
+}
+
 // Resets a failed resource to Offline, so that it starts normally.
 void Planner::forget_failure(const std::string& resource) {
   if (effective_resource_state(tree_, context_.members, resource) != ResourceState::failed) return;
@@ -476,9 +486,10 @@ Status Planner::resource_offline() {
   RETURN_IF_ERROR(need_resource(object_));
   std::string key = resource_path(object_), group = tree_.get(key, resource::Group);
   RETURN_IF_ERROR(check_can_stop(lookup_.connected_with(object_, false)));
-  RETURN_IF_ERROR(check_not_the_only_copy());
+  RETURN_IF_ERROR(check_keeps_a_copy(failover::mirror_of(tree_, object_), {object_}));
   rely_on(key, resource::Group);
   want_online(object_, false);
+  request_report_if_starting(object_);
   auto dependents = lookup_.dependents_of(object_);
   const auto has_alternative = [&](const std::string& need) {
     const auto either = failover::alternatives(need);

@@ -44,27 +44,36 @@ Status Planner::choose_survivor(const std::string& disk) {
   return {};
 }
 
-// Refuses to take away the disk on which a degraded mirror runs.
-Status Planner::check_not_the_only_copy() {
-  const std::string mirror = failover::mirror_of(tree_, object_);
+// Refuses to take away the disks `removed` if the mirror runs, and would have no complete half left.
+Status Planner::check_keeps_a_copy(const std::string& mirror, const std::vector<std::string>& removed) {
   const auto is_online = [&](const std::string& name) {
     return effective_resource_state(tree_, context_.members, name) == ResourceState::online;
   };
-  if (mirror.empty() || command_.force() || context_.whole_configuration || !is_online(mirror) ||
-      !is_online(object_))
-    return {};
+  if (mirror.empty() || command_.force() || !is_online(mirror) || !wanted_online(tree_, mirror)) return {};
   const Tree::Key& key = tree_.key(resource_path(mirror));
-  bool has_other_copy = false;
+  const std::string only_copy = only_copy_of(key.get(resource::Published));
+  std::string lost;
   for (const auto& half : failover::providers_named(key.get(resource::Dependencies))) {
+    const Tree::Key& disk = tree_.key(resource_path(half));
     rely_on(resource_path(half), resource::PersistentState);
-    has_other_copy = has_other_copy || (half != object_ && is_online(half) && wanted_online(tree_, half));
+    if (!is_online(half) || (!only_copy.empty() && half != only_copy)) continue;
+    if (is_in(half, removed))
+      lost = half;
+    else if (wanted_online(tree_, half) &&
+             !is_in(physical_disk::Device.name, disk.get(resource::PendingChanges)) &&
+             published_value(disk.get(resource::Published), published_name::unreachable).empty())
+      return {};
   }
-  if (has_other_copy && published_value(key.get(resource::Published), published_name::only_copy) != object_)
+  if (lost.empty()) return {};
+  const std::string problem = fmt::format("disk '{}' is the only complete half of mirror '{}'", lost, mirror);
+  if (context_.stored) {  // A restore or an undo has no --force.
+    add_remark("Warning: " + problem + ", so the mirror will stop");
     return {};
-  return refuse(
-      ErrorCode::busy, fmt::format("the disk is the only complete half of mirror '{}'", mirror),
-      fmt::format("Wait until the other half is complete, or stop the group: holdfast group offline {}",
-                  shell_word(key.get(resource::Group))));
+  }
+  return refuse(ErrorCode::busy, problem,
+                fmt::format("Wait for the other half with: holdfast resource wait {}. Or stop the group: "
+                            "holdfast group offline {}",
+                            shell_word(mirror), shell_word(key.get(resource::Group))));
 }
 
 // Checks the resource as it will be after the command.
@@ -73,11 +82,17 @@ Status Planner::check_storage(const std::string& type) {
   if (type == md_mirror::type_name && given(resource::Dependencies) && !lookup_.in_batch())
     if (const Status valid = check_mirror_halves(tree_, own.get(resource::Dependencies)); !valid)
       return refuse(valid.error());
+  if (type == md_mirror::type_name && given(resource::Dependencies)) {
+    auto removed = failover::providers_named(tree_.get(resource_path(object_), resource::Dependencies));
+    const auto kept = failover::providers_named(own.get(resource::Dependencies));
+    std::erase_if(removed, [&](const std::string& half) { return is_in(half, kept); });
+    if (!removed.empty()) RETURN_IF_ERROR(check_keeps_a_copy(object_, removed));
+  }
   if (type == physical_disk::type_name && tree_.exists(resource_path(object_)) &&
       edited(parameters_path(object_)).get(physical_disk::Device) !=
           tree_.get(parameters_path(object_), physical_disk::Device)) {
-    RETURN_IF_ERROR(check_not_the_only_copy());
     if (const std::string mirror = failover::mirror_of(tree_, object_); !mirror.empty()) {
+      RETURN_IF_ERROR(check_keeps_a_copy(mirror, {object_}));
       failover::withdraw_guarantee(tree_, mirror, &edit_);
       failover::end_survivor_request(tree_, mirror, &edit_);
     }

@@ -105,8 +105,9 @@ class Planner {
   void add_remark(const std::string& text) { append_item(plan_.remark, "; ", text); }
   Status resource_online();
   Status choose_survivor(const std::string& disk);  // plan_storage.cc
-  Status check_not_the_only_copy();                 // plan_storage.cc
-  Status check_storage(const std::string& type);    // plan_storage.cc
+  Status check_keeps_a_copy(const std::string& mirror,
+                            const std::vector<std::string>& removed);  // plan_storage.cc
+  Status check_storage(const std::string& type);                       // plan_storage.cc
   Status resource_offline();
   Status resource_move();
   Status resource_fail();
@@ -134,6 +135,7 @@ class Planner {
   void continue_keys_above(const std::string& resource, const std::string& group, uint64_t counter);
   void say_that_disk_stays_reserved(const std::string& resource);
   void raise_generation_floor(uint64_t counter);
+  void request_report_if_starting(const std::string& resource);
   void forget_failure(const std::string& resource);
 
   // plan_restart.cc

@@ -13,6 +13,7 @@
 #include "model/state/disks.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/report_request.h"
 #include "model/state/retries.h"
 #include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
@@ -93,6 +94,9 @@ WaitResult resource_offline(const Tree& tree, NodeSet members, const std::string
   auto state = effective_resource_state(tree, members, name);
   if (state == ResourceState::failed && failed_to_stop(tree, name))
     return failed(state_text(tree, name, "may still be running"));
+  const Tree::Key& group = tree.key(group_path(tree.get(key, resource::Group)));
+  if (group.get(group::ReportRequested) && members.contains(NodeId{group.get(group::Owner)}))
+    return pending(fmt::format("the owner has not reported the state of resource '{}' yet", name));
   if (at_rest(state)) return reached();
   if (wanted_online(tree, name))
     return failed(fmt::format("resource '{}' was brought online by another command", name));

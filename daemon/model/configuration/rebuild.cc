@@ -123,7 +123,8 @@ void prepare_rebuilt_database(const disk::Superblock& superblock, uint64_t key_c
   for (const auto& name : tree->children("resources")) edit.unset(resource_path(name), resource::KeyOffset);
   // The replica or backup may be older than the last record of a mirror.
   for (const auto& name : tree->children("resources")) {
-    failover::withdraw_guarantee(*tree, name, &edit);
+    if (tree->get(resource_path(name), resource::Type) != md_mirror::type_name) continue;
+    edit.unset(resource_path(name), resource::Chosen);
     failover::end_survivor_request(*tree, name, &edit);
   }
   // The nodes may have the only copies of versions that the rebuilt database lacks.

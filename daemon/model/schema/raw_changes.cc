@@ -9,6 +9,7 @@
 #include "model/schema/objects.h"
 #include "model/state/disks.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/report_request.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core {
@@ -88,6 +89,7 @@ bool is_group_state(std::string_view name) {
                           FailedResources,
                           FailedResourcesOf,
                           FailedEarlier,
+                          ReportRequested,
                           HasRun,
                           ForcedGeneration,
                           FailedBeforeMove,

@@ -25,11 +25,10 @@ bool dependents_use_mirror_gate(const Tree& tree, const std::string& mirror) {
   return has_dependent;
 }
 
-void withdraw_guarantee(const Tree& tree, const std::string& resource, Edit* edit) {
-  const std::string path = resource_path(resource), text = tree.get(path, resource::Chosen);
-  if (tree.get(path, resource::Type) != md_mirror::type_name) return;
+void withdraw_guarantee(const Tree& tree, const std::string& mirror, Edit* edit) {
+  const std::string path = resource_path(mirror), text = tree.get(path, resource::Chosen);
   MirrorRecord record = MirrorRecord::parse(text);
-  if (record.current.empty()) return;
+  if (record.current.size() != 2) return;
   record.current.clear();
   edit->require_equal(path, resource::Chosen, text).set(path, resource::Chosen, record.text());
 }

@@ -13,8 +13,8 @@ bool commits_mirror_records(const Tree& tree);
 // True if the mirror has dependents, and all of them write through the device that it publishes.
 bool dependents_use_mirror_gate(const Tree& tree, const std::string& mirror);
 
-// Removes the current halves from the record of a mirror. Does nothing for other resources.
-void withdraw_guarantee(const Tree& tree, const std::string& resource, Edit* edit);
+// Removes the current halves from the record. A single half stays, because no other disk may replace it.
+void withdraw_guarantee(const Tree& tree, const std::string& mirror, Edit* edit);
 
 // `resource online --survivor` stores the name of a half in SurvivorRequest, and the wall time in
 // SurvivorRequestedAt. Returns that half, or an empty string if no request is valid.

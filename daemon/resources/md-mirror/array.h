@@ -42,6 +42,8 @@ class Array {
   virtual std::optional<gates::Errors> errors(const std::string& device) = 0;
   // The names of the storage system that serves a disk or the quorum. Empty if they are unknown.
   virtual std::set<std::string> storage_system(const std::string& disk) = 0;
+  // The identities of the disks below the assembled array with this UUID, as far as they are known.
+  virtual std::vector<std::string> disks_of(const std::string& uuid) = 0;
   // Stops the array with this UUID and its mirror gate, if they exist. `by_force` fails held writes first.
   virtual Status stop(const std::string& uuid, bool by_force, const Limits& limits) = 0;
   // Returns the device of the array. The remaining functions concern this array.

@@ -48,6 +48,13 @@ class LinuxArray final : public Array {
     return device ? disk::storage_system_names(*device) : std::set<std::string>();
   }
 
+  std::vector<std::string> disks_of(const std::string& uuid) override {
+    std::vector<std::string> disks;
+    for (const auto& member : disk::array_members(disk::find_array(uuid)))
+      if (const auto identity = disk::identify("/dev/" + member.name)) disks.push_back(*identity);
+    return disks;
+  }
+
   Status stop(const std::string& uuid, bool by_force, const Limits& limits) override {
     const Instant deadline = uptime_now() + limits.timeout;
     Status stopped;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/disk_identity.h"
 #include "base/time/clock.h"
 #include "proto/published.h"
 
@@ -77,6 +78,7 @@ Result<std::string> Mirror::online(const sdk::Context& context, int*) {
     run_.without_gate = "the mirror started without the kernel module of this release";
   HOLDFAST_TRY(const Start start, plan_start(context.resource(), readable, earlier, context.text("Survivor"),
                                              guarantee_problem({}).empty()));
+  RETURN_IF_ERROR(check_not_a_clone(start.halves.front(), earlier));
   change_record(start.record);
   if (commits) RETURN_IF_ERROR(commit(limits));  // M4
   RETURN_IF_ERROR(assemble(start.halves, limits));
@@ -119,6 +121,20 @@ Result<std::vector<Half>> Mirror::examine_halves(const sdk::Context& context, co
                     context.resource(), run_.settings.name),
         0, "Correct ArrayName. If the disks are empty, run: holdfast group prepare GROUP");
   return readable;
+}
+
+// A start stops any array with its UUID, because that may be left from an earlier start.
+Status Mirror::check_not_a_clone(const Half& half, const MirrorRecord& record) {
+  std::vector<std::string> own = record.synced;
+  own.insert(own.end(), record.current.begin(), record.current.end());
+  own.push_back(record.survivor);
+  for (const Half& reserved : run_.reserved) own.push_back(reserved.identity);
+  const auto disks = array_->disks_of(half.superblock->uuid);
+  if (disks.empty() || std::ranges::find_first_of(disks, own, same_disk) != disks.end()) return {};
+  return fail(ErrorCode::foreign,
+              fmt::format("Cannot assemble mirror {}: an array with the same UUID runs on disk {}",
+                          run_.settings.name, disks.front()),
+              0, "Give the cloned disks a new UUID with: mdadm --assemble --update=uuid");
 }
 
 Status Mirror::commit(const Limits& limits) {
@@ -242,17 +258,20 @@ void Mirror::change_record(MirrorRecord record) {
 
 void Mirror::publish_state(const ArrayState& state) {
   std::vector<std::string> complete;
-  size_t live = 0;
   for (const auto& member : state.members) {
     const Half& half = run_.joined[device_of(member)].half;
-    live += member.faulty ? 0 : 1;
-    if (member.in_sync && (run_.record.current.empty() || is_in(half.identity, run_.record.current)))
-      complete.push_back(half.resource);
+    if (run_.record.current.empty() ? member.in_sync : is_in(half.identity, run_.record.current))
+      complete.insert(member.slot == 0 ? complete.begin() : complete.end(), half.resource);
   }
-  const std::string cause = live > 1 || run_.returning ? fmt::format("The copy to the other half is at {} %",
-                                                                     live > 1 ? state.copied_percent : 0)
-                            : run_.problem.empty()     ? "The other half is missing"
-                                                       : run_.problem;
+  const bool has_both = std::ranges::count(state.members, false, &disk::ArrayMember::faulty) > 1;
+  std::string cause = has_both || run_.returning ? fmt::format("The copy to the other half is at {} %",
+                                                               has_both ? state.copied_percent : 0)
+                      : run_.problem.empty()     ? "The other half is missing"
+                                                 : run_.problem;
+  if (state.is_resyncing && complete.size() == 2) complete.pop_back();
+  for (const Half& half : run_.reserved)
+    if (half.is_silent && complete.size() == 2 && std::erase(complete, half.resource) != 0)
+      cause = "The other half does not answer";
   const std::string problem = guarantee_problem(state);
   host_.publish(published_name::chosen.data(), run_.record.text());
   host_.publish_if_set(published_name::only_copy.data(), complete.size() == 1 ? complete.front() : "");

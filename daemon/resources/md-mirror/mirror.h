@@ -60,6 +60,7 @@ class Mirror : public sdk::Instance {
 
   void read_context(const sdk::Context& context);
   Result<std::vector<Half>> examine_halves(const sdk::Context& context, const Limits& limits);
+  Status check_not_a_clone(const Half& half, const MirrorRecord& record);
   Status commit(const Limits& limits);
   Status assemble(const std::vector<Half>& halves, const Limits& limits);
   Result<std::string> make_gate();

@@ -108,7 +108,26 @@ TEST(StorageStacks, TheOnlyCompleteHalfIsProtected) {
   EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_SET, "b").with("Device", "naa.600c")));
   EXPECT_TRUE(run(tree, Asked(api::Command::RESOURCE_SET, "b").with("RestartThreshold", "2")));
 
-  apply(tree, Edit().unset("resources/m", resource::Published).done());
+  EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_SET, "m").with("Dependencies", "a|disk")));
+
+  using List = std::vector<std::string>;
+  apply(tree, Edit()
+                  .set("resources/m", resource::Published,
+                       List{"Warning=The mirror is degraded: only 'b' has all data."})
+                  .done());
+  EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "b"))) << "as published by 0.3.0";
+  apply(tree, Edit()
+                  .unset("resources/m", resource::Published)
+                  .set("resources/a", resource::Published, List{"Unreachable=1"})
+                  .done());
+  EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "b")));
+  apply(tree, Edit()
+                  .unset("resources/a", resource::Published)
+                  .set("resources/a", resource::PendingChanges, List{"Device"})
+                  .done());
+  EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "b")));
+
+  apply(tree, Edit().unset("resources/a", resource::PendingChanges).done());
   EXPECT_TRUE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "a")));
   EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "b"))) << "the other half is about to stop";
   EXPECT_TRUE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "b").force()));

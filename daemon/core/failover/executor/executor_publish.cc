@@ -10,6 +10,7 @@
 #include "model/state/left.h"
 #include "model/state/mirror.h"
 #include "model/state/parameters.h"
+#include "model/state/report_request.h"
 #include "model/state/storage_stack.h"
 #include "proto/published.h"
 
@@ -212,6 +213,10 @@ void Executor::publish(const GroupRun& run, const std::vector<std::string>& reso
   }
   end_supervision(edit, group, resources, now);
   bool urgent = add_activity(edit, run) || settled || is_awaited;
+  if (tree.get(path, group::ReportRequested)) {
+    edit.unset(path, group::ReportRequested);
+    urgent = true;
+  }
   // R5: a statement about the whole group must not apply to a later move.
   const auto about_group = [&](const std::string& text) {
     edit.require_unchanged(path, Sequence{tree.find(path)->changed_at});

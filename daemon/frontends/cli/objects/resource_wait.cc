@@ -7,6 +7,7 @@
 #include "base/time/clock.h"
 #include "frontends/cli/common/actions.h"
 #include "holdfast/named.h"
+#include "proto/published.h"
 
 namespace holdfast::cli {
 
@@ -24,7 +25,7 @@ int resource_wait(Context& context, const ShowOptions& options) {
                               "List the resources with: holdfast resource list"});
     std::string missing = "the resource is " + resource->state_text();
     if (resource->state_text() == "Online")
-      missing = published(*resource, "OnlyCopy").empty() ? "" : published(*resource, "Warning");
+      missing = only_copy_of(resource->published()).empty() ? "" : published(*resource, "Warning");
     if (missing.empty()) break;
     if (uptime_now() >= deadline)
       return report(context,
