@@ -115,7 +115,6 @@ def test_the_check_tests_each_device_and_the_credentials_stay_secret():
 
         (bmcs["n2"].folder / "off").touch()  # as if the options named another machine
         assert power_findings(n1)[0] == ["The fence device of n2 reports that the power is off, but n2 is running"]
-        n1.cli("cluster", "set", "FenceTimeout=31")
         wait_for("the trust ends", lambda: "fence-device" in codes(n1) and not is_trusted(n1, 2))
         (bmcs["n2"].folder / "off").unlink()
 

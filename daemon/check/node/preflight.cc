@@ -39,11 +39,12 @@ Result<NodePreflight::ReadinessProblems> ask(const std::string& program, const m
 }
 
 // For a drill: this node may have to fence the owner of a group with AwaitReset.
-void test_owner_fence_device(const core::Tree& tree, const std::string& group, NodeId self, Duration limit,
+// Returns true if the device reports "off".
+bool test_owner_fence_device(const core::Tree& tree, const std::string& group, NodeId self, Duration limit,
                              NodePreflight::ReadinessProblems* problems) {
   const core::Tree::Key& key = tree.key(core::group_path(group));
   const NodeId owner{key.get(core::group::Owner)};
-  if (!key.get(core::group::AwaitReset) || owner.is_none() || owner == self) return;
+  if (!key.get(core::group::AwaitReset) || owner.is_none() || owner == self) return false;
   const auto tests = test_fence_devices(tree, NodeSet::of(owner), limit);
   if (tests.empty() && core::needs_fence_trust(tree) && key.get(core::group::CausesFence) &&
       !tree.get("cluster", core::cluster::FenceAgents).empty())
@@ -55,6 +56,7 @@ void test_owner_fence_device(const core::Tree& tree, const std::string& group, N
           {"", fmt::format(
                    "Cannot use the fence device of {}: {}", test.node(),
                    test.is_off() ? "the device reports that the power of the owner is off" : test.error())});
+  return std::ranges::any_of(tests, [](const auto& test) { return test.is_off(); });
 }
 
 }  // namespace
@@ -102,14 +104,14 @@ void NodePreflight::ask_plugins(std::shared_ptr<const core::Tree> tree, const st
 void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted,
                          const Done& done) {
   auto seen = std::make_shared<api::NodePreflight>();
-  const auto beside = [config = config_, group = wanted.group(), closely = wanted.closely(),
+  const auto beside = [this, config = config_, group = wanted.group(), closely = wanted.closely(),
                        measures = wanted.measure_targets(), seen,
                        until = uptime_now() + both_limit](const core::Tree& all, ReadinessProblems* out) {
     for (auto& missing : out_of_reach(all, group)) out->push_back(std::move(missing));
     for (auto& used : addresses_in_use(all, group)) out->push_back(std::move(used));
     const Duration left = std::min(until - uptime_now(), close_limit);
     if (left < close_limit_min) return;
-    if (!group.empty()) test_owner_fence_device(all, group, config.node, left, out);
+    if (!group.empty() && test_owner_fence_device(all, group, config.node, left, out)) saw_power_off_ = true;
     auto warnings = std::async(measures ? std::launch::async : std::launch::deferred, [&] {
       return target_warnings(all, config, group,
                              std::clamp(until - uptime_now(), Duration::seconds(1), close_limit));
@@ -119,8 +121,10 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
       *seen = look_closely(all, config, left);
       const NodeSet others = core::node_ids(all) - NodeSet::of(config.node);
       for (auto& test : test_fence_devices(
-               all, others, std::clamp(until - uptime_now(), Duration::seconds(1), close_limit)))
+               all, others, std::clamp(until - uptime_now(), Duration::seconds(1), close_limit))) {
+        if (test.is_off()) saw_power_off_ = true;
         *seen->add_fence_devices() = std::move(test);
+      }
     }
     if (measures)
       for (auto& warning : warnings.get()) seen->add_target_warnings(std::move(warning));

@@ -86,6 +86,7 @@ struct LoadSampled {
 };
 struct ReadinessChecked {
   std::vector<ReadinessProblem> readiness_problems;  // Sorted by resource.
+  bool saw_power_off = false;  // A check or drill has got "off" from a fence device since the last event.
 };
 // An adapter (the enrollment of a node) needs a change of the database. `done` is called once, within a step.
 struct TransactionAsked {

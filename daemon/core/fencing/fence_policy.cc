@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 
 #include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/policy.h"
@@ -20,6 +21,22 @@ bool has_other_node(const Tree& tree, const PlacementSnapshot& snapshot, const s
   const std::string name = node_name(tree, node);
   return std::ranges::any_of(snapshot.able(group, tree.resources_of(group)),
                              [&](const std::string& other) { return other != name; });
+}
+
+// The fence also takes down the required groups on the node, so each of them needs another node too.
+bool could_run_elsewhere(const Tree& tree, const PlacementSnapshot& snapshot, const std::string& group,
+                         NodeId node) {
+  std::set<std::string> seen{group};
+  for (std::vector<std::string> open{group}; !open.empty();) {
+    const std::string name = open.back();
+    open.pop_back();
+    const Tree::Key& key = tree.key(group_path(name));
+    if ((name == group || key.get(group::Owner) == node.value) && !has_other_node(tree, snapshot, name, node))
+      return false;
+    for (const auto& required : key.get(group::Requires))
+      if (seen.insert(required).second) open.push_back(required);
+  }
+  return true;
 }
 
 bool is_blocked_by(const Tree& tree, const failover::GroupFacts& group, NodeId node, bool is_member) {
@@ -66,7 +83,7 @@ FenceNeed fence_need(const Tree& tree, NodeSet members, NodeId node, uint64_t wa
         !failover::wanted_online(tree, group, tree.resources_of(name)))
       continue;
     if (!snapshot) snapshot.emplace(tree, members, wall_ms, nullptr);
-    if (has_other_node(tree, *snapshot, name, node)) need.groups.push_back(name);
+    if (could_run_elsewhere(tree, *snapshot, name, node)) need.groups.push_back(name);
   }
   if (need.groups.empty()) return need;
   if (const auto device = trusted_fence_device(tree, node); !device)

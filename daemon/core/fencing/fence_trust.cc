@@ -37,6 +37,11 @@ void FenceTrust::on_time(Instant now) {
   record(now);
 }
 
+void FenceTrust::end_pause() {
+  if (test_ && test_->step == Test::Step::pause) test_->deadline = {};
+  look_again();
+}
+
 void FenceTrust::ask(Instant now) {
   test_->step = Test::Step::asking;
   test_->deadline = now + test_->subject.device.timeout + report_slack;

@@ -1,7 +1,6 @@
 // Tests whether a fence device belongs to its node. Each member asks the device of the next member.
-// F7 A device is trusted only after it has reported "on" for a member, and only with the settings of that
-// time. F8 A device loses the trust if it reports "off" for a member that stays a member, unless that was
-// requested.
+//   - F7 A device is trusted only after it has reported "on" for a member, and only with the same settings.
+//   - F8 A device loses the trust if it reports "off" for a node that stays a member, except during a fence.
 #pragma once
 
 #include <functional>
@@ -19,6 +18,8 @@ class FenceTrust : public FencingTask {
       : FencingTask(host), order_(std::move(order)) {}
 
   void on_agent_finished(const FenceAgentFinished& result, Instant now);
+  // Asks the device at once, unless a test is under way.
+  void end_pause();
   // Call it only with a lease.
   void on_time(Instant now);
 

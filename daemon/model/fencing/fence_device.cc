@@ -74,7 +74,7 @@ bool switches_power(const std::string& agent) {
   return !name.starts_with("fence_heuristics") &&
          !is_in(name, Names{"fence_scsi", "fence_mpath", "fence_kdump", "fence_brocade", "fence_cisco_mds",
                             "fence_ifmib", "fence_sanbox2", "fence_compute", "fence_evacuate",
-                            "fence_ack_manual", "fence_aws_vpc_net"});
+                            "fence_ack_manual", "fence_aws_vpc_net", "fence_crosslink", "fence_dummy"});
 }
 
 Status check_fence_setting(const Tree& tree, std::string_view name, const Value& value, bool is_new) {
@@ -127,6 +127,9 @@ std::vector<std::string> fence_wiring(const FenceDevice& device) {
   std::vector<std::string> wiring{device.agent};
   for (const auto& [name, value] : device.options)
     if (!is_fence_credential(name)) wiring.push_back(fmt::format("{}={}", name, value));
+  // A secret overrides an option. All users can read the result, so it has only the names.
+  for (const auto& [name, value] : device.secrets)
+    if (!is_fence_credential(name)) wiring.push_back(name);
   return wiring;
 }
 

@@ -157,7 +157,7 @@ bool names_a_secret(std::string_view name) {
 
 bool is_fence_credential(std::string_view name) {
   return names_a_secret(name) ||
-         std::ranges::any_of(Names{"community", "pass", "key", "auth"},
+         std::ranges::any_of(Names{"community", "pass", "key", "auth", "hexadecimal_kg", "hexadecimal-kg"},
                              [&](std::string_view word) { return same_letters(name, word); });
 }
 

@@ -233,13 +233,15 @@ class RelationBuilder {
   // In Pacemaker, a failed stop with on-fail=block leaves the node running.
   void opt_out_of_fencing() {
     for (Group& group : t_.groups)
-      for (const size_t index : group.resources)
-        for (const Operation& operation : t_.resources[index].operations)
-          if (operation.name == "stop" && value_of(operation.values, "on-fail") == "block") {
-            group.settings.set_number(property::CausesFence, 0);
-            t_.resources[index].entry->differ(fmt::format(
-                "on-fail=block applies to all of group {}, which never causes a fence.", group.name));
-          }
+      for (const size_t index : group.resources) {
+        const auto& operations = t_.resources[index].operations;
+        const auto stop = std::ranges::find(operations, "stop", &Operation::name);
+        if (value_of(stop == operations.end() ? t_.operation_defaults : stop->values, "on-fail") != "block")
+          continue;
+        group.settings.set_number(property::CausesFence, 0);
+        t_.resources[index].entry->differ(
+            fmt::format("on-fail=block applies to all of group {}, which never causes a fence.", group.name));
+      }
   }
 
   void set_await_reset() {

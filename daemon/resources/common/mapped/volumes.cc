@@ -72,7 +72,9 @@ Status check_not_cut_off(const std::vector<Volume>& volumes, Duration limit) {
   const auto listed = run_program({"dmsetup", "table", "--target", "error"}, limit);
   for (const auto& line : split(listed ? listed->output : "", '\n')) {
     const std::string name = line.substr(0, line.find(": 0 "));
-    if (trim(line).ends_with(" error") && std::ranges::count(volumes, name, &Volume::name) != 0)
+    // LVM replaces a lost leg of a RAID volume by such a mapping, and the volume above it still works.
+    if (trim(line).ends_with(" error") && std::ranges::count(volumes, name, &Volume::name) != 0 &&
+        name.find("-missing_") == std::string::npos)
       return fail(ErrorCode::io, fmt::format("Volume /dev/mapper/{} fails all I/O.", name));
   }
   return {};
