@@ -110,8 +110,9 @@ def group_has_moved(command: Command, outcome: Outcome) -> Iterator[str]:
         if not has_started(outcome, service, destination) and not gives_way(outcome.after, command.target):
             yield f"{service} does not run on {destination or 'any node'}"
     before, now = outcome.before.owner(command.target), outcome.at_exit.owner(command.target)
-    # A relation can move the group back at once, and so can a failure.
+    # A relation can move the group back at once, and so can a failure. A concurrent move may have taken the group away first.
     moves_back = outcome.events or any(config.groups.get(command.target, {}).get(name) for name in ("SameNodeAs", "ApartFrom", "PreferApartFrom"))
+    moves_back = moves_back or sum(other.target == command.target for other in outcome.commands("group move")) > 1
     if now == before != destination and not moves_back:
         yield f"the owner is still {now or 'unset'}"
     for follower in sorted(config.unit(command.target) - {command.target}):
