@@ -107,6 +107,22 @@ def test_a_failed_fence_never_lets_the_group_start(monkeypatch):
             assert online_on(cluster, "app", n3) == "n2"
 
 
+def test_the_trust_ends_after_off_from_any_node_and_after_a_new_secret_address():
+    with Cluster(3) as cluster, fenced(cluster) as bmcs:
+        n1 = cluster.nodes[0]
+        (bmcs["n3"].folder / "off").touch()
+        assert power_findings(n1)[0]
+        wait_for("the trust in n3 ends", lambda: not n1.json("db", "get", "nodes/3").get("FenceTrustedFor"), 30)
+        assert is_trusted(n1, 1) and is_trusted(n1, 2)
+
+        file = n1.folder / "fence-secrets"
+        file.write_text(f"password={PASSWORD}\nn2:ipport=9\n")
+        n1.cli("cluster", "set", "--from-file", f"FenceSecrets={file}")
+        assert not n1.json("db", "get", "nodes/2").get("FenceTrustedFor") and n1.json("db", "get", "nodes/1")["FenceTrustedFor"]
+        for setting in "FenceAgents=fence_sbd", "FenceAgents=fence_crosslink", "FenceOptions=network-fencing=1", "FenceOptions=hexadecimal_kg=1":
+            assert n1.cli("cluster", "set", setting, check=False).returncode == 1, setting
+
+
 def test_the_check_tests_each_device_and_the_credentials_stay_secret():
     with Cluster(2) as cluster, fenced(cluster) as bmcs:
         n1 = cluster.nodes[0]

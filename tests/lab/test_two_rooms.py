@@ -91,6 +91,20 @@ def test_the_status_shows_the_guarantee(cluster):
     assert "disks" in checked and "guarantee" not in checked, checked
 
 
+def test_the_mirror_keeps_running_through_a_restart_of_holdfastd(cluster, tmp_path, figures):
+    owner, _ = cluster.owner_and_other("twin")
+    started = cluster.resource("twin-app")["published"]
+    with Client(cluster, tmp_path / "records.log", figures, "a restart of holdfastd in maintenance") as client:
+        owner.check(f"holdfast --yes node maintenance {owner.name} --for 10m && systemctl restart holdfastd", timeout=180)
+        cluster.wait_all()
+        cluster.holdfast(f"node maintenance {owner.name} --off")
+        cluster.holdfast("resource offline twin-disk-b")
+        cluster.wait_survivor("a")
+        client.progress()
+    assert cluster.resource("twin-app")["published"] == started
+    cluster.holdfast("resource online twin-disk-b")
+
+
 def test_a_write_on_one_half_waits_for_the_record(cluster):
     """holdfastd keeps its heartbeats, but the monitor that would publish the survivor is stopped."""
     owner, _ = cluster.owner_and_other("twin")

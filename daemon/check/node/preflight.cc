@@ -39,12 +39,11 @@ Result<NodePreflight::ReadinessProblems> ask(const std::string& program, const m
 }
 
 // For a drill: this node may have to fence the owner of a group with AwaitReset.
-// Returns true if the device reports "off".
-bool test_owner_fence_device(const core::Tree& tree, const std::string& group, NodeId self, Duration limit,
-                             NodePreflight::ReadinessProblems* problems) {
+void test_owner_fence_device(const core::Tree& tree, const std::string& group, NodeId self, Duration limit,
+                             NodePreflight::ReadinessProblems* problems, api::NodePreflight* seen) {
   const core::Tree::Key& key = tree.key(core::group_path(group));
   const NodeId owner{key.get(core::group::Owner)};
-  if (!key.get(core::group::AwaitReset) || owner.is_none() || owner == self) return false;
+  if (!key.get(core::group::AwaitReset) || owner.is_none() || owner == self) return;
   const auto tests = test_fence_devices(tree, NodeSet::of(owner), limit);
   if (tests.empty() && core::needs_fence_trust(tree) && key.get(core::group::CausesFence) &&
       !tree.get("cluster", core::cluster::FenceAgents).empty())
@@ -56,7 +55,7 @@ bool test_owner_fence_device(const core::Tree& tree, const std::string& group, N
           {"", fmt::format(
                    "Cannot use the fence device of {}: {}", test.node(),
                    test.is_off() ? "the device reports that the power of the owner is off" : test.error())});
-  return std::ranges::any_of(tests, [](const auto& test) { return test.is_off(); });
+  for (const auto& test : tests) *seen->add_fence_devices() = test;
 }
 
 }  // namespace
@@ -104,14 +103,14 @@ void NodePreflight::ask_plugins(std::shared_ptr<const core::Tree> tree, const st
 void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted,
                          const Done& done) {
   auto seen = std::make_shared<api::NodePreflight>();
-  const auto beside = [this, config = config_, group = wanted.group(), closely = wanted.closely(),
+  const auto beside = [config = config_, group = wanted.group(), closely = wanted.closely(),
                        measures = wanted.measure_targets(), seen,
                        until = uptime_now() + both_limit](const core::Tree& all, ReadinessProblems* out) {
     for (auto& missing : out_of_reach(all, group)) out->push_back(std::move(missing));
     for (auto& used : addresses_in_use(all, group)) out->push_back(std::move(used));
     const Duration left = std::min(until - uptime_now(), close_limit);
     if (left < close_limit_min) return;
-    if (!group.empty() && test_owner_fence_device(all, group, config.node, left, out)) saw_power_off_ = true;
+    if (!group.empty()) test_owner_fence_device(all, group, config.node, left, out, seen.get());
     auto warnings = std::async(measures ? std::launch::async : std::launch::deferred, [&] {
       return target_warnings(all, config, group,
                              std::clamp(until - uptime_now(), Duration::seconds(1), close_limit));
@@ -121,10 +120,8 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
       *seen = look_closely(all, config, left);
       const NodeSet others = core::node_ids(all) - NodeSet::of(config.node);
       for (auto& test : test_fence_devices(
-               all, others, std::clamp(until - uptime_now(), Duration::seconds(1), close_limit))) {
-        if (test.is_off()) saw_power_off_ = true;
+               all, others, std::clamp(until - uptime_now(), Duration::seconds(1), close_limit)))
         *seen->add_fence_devices() = std::move(test);
-      }
     }
     if (measures)
       for (auto& warning : warnings.get()) seen->add_target_warnings(std::move(warning));
@@ -135,6 +132,9 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
                 // full check.
                 next_ = whole ? Instant{} : uptime_now() + drill_pause;
                 if (!found) return done(fail(found.error()));
+                for (const auto& test : seen->fence_devices())
+                  if (test.is_off() && !is_in(test.node(), reported_off_))
+                    reported_off_.push_back(test.node());
                 for (const auto& [topic, why] : noticed_) found->push_back({"", why});
                 seen->set_node(config_.node_name);
                 seen->set_wall_time_ms(wall_clock_ms());

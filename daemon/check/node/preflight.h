@@ -3,11 +3,11 @@
 #pragma once
 
 #include <asio/io_context.hpp>
-#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/error.h"
@@ -40,8 +40,8 @@ class NodePreflight {
   // Looks now, at what is wanted.
   using Done = std::function<void(Result<api::NodePreflight>)>;
   void look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted, const Done& done);
-  // True once after look() has got "off" from a fence device.
-  bool take_power_off() { return saw_power_off_.exchange(false); }
+  // Returns the nodes for which look() has got "off" from a fence device since the last call.
+  std::vector<std::string> take_reported_off() { return std::exchange(reported_off_, {}); }
 
  private:
   // `beside`: looks at more, on the same thread.
@@ -57,7 +57,7 @@ class NodePreflight {
   Instant looked_at_, next_;
   uint64_t fingerprint_ = 0;  // of the cluster's structure and its failures, when it was looked at
   bool looking_ = false;
-  std::atomic<bool> saw_power_off_ = false;
+  std::vector<std::string> reported_off_;
   std::string trouble_;  // that was logged
   WorkerThread lane_{"foresight"};
 };

@@ -301,7 +301,7 @@ void Core::handle(const LoadSampled& e) {
 // Placement uses these problems. They are published only after two equal samples, so a flapping link causes
 // no updates.
 void Core::handle(const ReadinessChecked& e) {
-  if (e.saw_power_off) fencing_.test_device_again();
+  for (const auto& name : e.reported_off) fencing_.suspect_device(node_named(tree(), name));
   auto seen = e.readiness_problems;
   for (auto& [resource, why] : seen) why = without_secrets_of(tree(), resource, why);
   const bool settled = seen == readiness_problems_;

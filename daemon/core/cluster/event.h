@@ -86,7 +86,7 @@ struct LoadSampled {
 };
 struct ReadinessChecked {
   std::vector<ReadinessProblem> readiness_problems;  // Sorted by resource.
-  bool saw_power_off = false;  // A check or drill has got "off" from a fence device since the last event.
+  std::vector<std::string> reported_off = {};  // Since the last event, a check got "off" for these nodes.
 };
 // An adapter (the enrollment of a node) needs a change of the database. `done` is called once, within a step.
 struct TransactionAsked {

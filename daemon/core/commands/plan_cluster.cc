@@ -3,6 +3,7 @@
 
 #include "base/disk_identity.h"
 #include "core/commands/planner.h"
+#include "model/fencing/fence_device.h"
 #include "model/properties/fields.h"
 #include "model/properties/timing.h"
 #include "model/state/disks.h"
@@ -16,6 +17,8 @@ Status Planner::cluster_set() {
   Tree changed;
   RETURN_IF_ERROR(changed.load(tree_.to_proto("cluster")));
   changed.apply(edit_.done(), Sequence{1});
+  for (const auto& node : all_nodes(tree_))
+    if (changes_secret_wiring(tree_, changed, node.name)) edit_.unset(node.key, node::FenceTrustedFor);
   // This applies even to an unchanged value, because this node's database may be behind.
   const bool timed =
       std::any_of(command_.properties().begin(), command_.properties().end(), [](const auto& given) {

@@ -2,6 +2,7 @@
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "model/properties/fields.h"
+#include "model/state/storage_stack.h"
 
 namespace holdfast::core {
 
@@ -35,6 +36,9 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
                   fmt::format("node '{}' runs an earlier release", node_name(tree_, facts.owner)),
                   fmt::format("Run: holdfast group offline {0} && holdfast group online {0}", group));
   RETURN_IF_ERROR(check_can_stop(resources));
+  for (const auto& name : resources)
+    if (is_in(physical_disk::Device.name, tree_.get(resource_path(name), resource::PendingChanges)))
+      RETURN_IF_ERROR(check_keeps_a_copy(failover::mirror_of(tree_, name), {name}));
   note_dependents(group, true);
   for (const auto name : Names{group::Generation, group::MoveTo, group::Failed})
     rely_on(group_path(group), name);

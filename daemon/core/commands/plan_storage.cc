@@ -1,4 +1,5 @@
 // Rules for the types md-mirror and luks.
+#include "base/disk_identity.h"
 #include "base/mirror_record.h"
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
@@ -76,6 +77,20 @@ Status Planner::check_keeps_a_copy(const std::string& mirror, const std::vector<
                             shell_word(mirror), shell_word(key.get(resource::Group))));
 }
 
+// A pending Device would take the half away at its next start, when it may be the only complete half.
+Status Planner::check_new_device_of_half(const std::string& mirror) {
+  if (effective_resource_state(tree_, context_.members, object_) != ResourceState::online) return {};
+  const std::string running =
+      published_value(tree_.get(resource_path(object_), resource::Published), "Identity");
+  if (same_disk(edited(parameters_path(object_)).get(physical_disk::Device), running)) return {};
+  RETURN_IF_ERROR(check_keeps_a_copy(mirror, {object_}));
+  if (command_.force() || context_.whole_configuration ||
+      effective_resource_state(tree_, context_.members, mirror) != ResourceState::online)
+    return {};
+  return refuse(ErrorCode::busy, fmt::format("mirror '{}' runs on the disk", mirror),
+                "Stop the disk first: holdfast resource offline " + shell_word(object_));
+}
+
 // Checks the resource as it will be after the command.
 Status Planner::check_storage(const std::string& type) {
   const Tree::Key own = edited(resource_path(object_));
@@ -92,7 +107,7 @@ Status Planner::check_storage(const std::string& type) {
       edited(parameters_path(object_)).get(physical_disk::Device) !=
           tree_.get(parameters_path(object_), physical_disk::Device)) {
     if (const std::string mirror = failover::mirror_of(tree_, object_); !mirror.empty()) {
-      RETURN_IF_ERROR(check_keeps_a_copy(mirror, {object_}));
+      RETURN_IF_ERROR(check_new_device_of_half(mirror));
       failover::withdraw_guarantee(tree_, mirror, &edit_);
       failover::end_survivor_request(tree_, mirror, &edit_);
     }

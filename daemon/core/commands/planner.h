@@ -105,6 +105,7 @@ class Planner {
   void add_remark(const std::string& text) { append_item(plan_.remark, "; ", text); }
   Status resource_online();
   Status choose_survivor(const std::string& disk);  // plan_storage.cc
+  Status check_new_device_of_half(const std::string& mirror);
   Status check_keeps_a_copy(const std::string& mirror,
                             const std::vector<std::string>& removed);  // plan_storage.cc
   Status check_storage(const std::string& type);                       // plan_storage.cc

@@ -8,6 +8,7 @@
 #include "core/failover/placement/policy.h"
 #include "model/fencing/fence_device.h"
 #include "model/fencing/resets.h"
+#include "model/relations/relations.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
@@ -23,7 +24,21 @@ bool has_other_node(const Tree& tree, const PlacementSnapshot& snapshot, const s
                              [&](const std::string& other) { return other != name; });
 }
 
-// The fence also takes down the required groups on the node, so each of them needs another node too.
+// A follower leaves with its leader, which the fence moves first.
+bool unit_has_other_node(const Tree& tree, const PlacementSnapshot& snapshot, const std::string& group,
+                         NodeId node) {
+  const std::string leader = failover::leader_of(tree, group);
+  if (leader == group || tree.get(group_path(leader), group::Owner) != node.value)
+    return has_other_node(tree, snapshot, group, node);
+  return failover::has_run(tree, group) &&
+         std::ranges::any_of(snapshot.able(leader, tree.resources_of(leader)), [&](const std::string& name) {
+           const NodeId other = node_named(tree, name);
+           return other != node &&
+                  failover::permission_to_start(tree, tree.resources_of(group), other, UINT64_MAX - 1).ok();
+         });
+}
+
+// The required groups must be wanted online. The fence also takes them down, so they need another node too.
 bool could_run_elsewhere(const Tree& tree, const PlacementSnapshot& snapshot, const std::string& group,
                          NodeId node) {
   std::set<std::string> seen{group};
@@ -31,7 +46,9 @@ bool could_run_elsewhere(const Tree& tree, const PlacementSnapshot& snapshot, co
     const std::string name = open.back();
     open.pop_back();
     const Tree::Key& key = tree.key(group_path(name));
-    if ((name == group || key.get(group::Owner) == node.value) && !has_other_node(tree, snapshot, name, node))
+    if (!failover::wanted_online(tree, failover::read_group(tree, name), tree.resources_of(name)) ||
+        ((name == group || key.get(group::Owner) == node.value) &&
+         !unit_has_other_node(tree, snapshot, name, node)))
       return false;
     for (const auto& required : key.get(group::Requires))
       if (seen.insert(required).second) open.push_back(required);
@@ -79,8 +96,7 @@ FenceNeed fence_need(const Tree& tree, NodeSet members, NodeId node, uint64_t wa
     const Tree::Key& key = tree.key(group_path(name));
     if (is_member && (key.get(group::Owner) != node.value || !key.get(group::Failed))) continue;
     const auto group = failover::read_group(tree, name);
-    if (group.maintenance || !key.get(group::CausesFence) || !is_blocked_by(tree, group, node, is_member) ||
-        !failover::wanted_online(tree, group, tree.resources_of(name)))
+    if (group.maintenance || !key.get(group::CausesFence) || !is_blocked_by(tree, group, node, is_member))
       continue;
     if (!snapshot) snapshot.emplace(tree, members, wall_ms, nullptr);
     if (could_run_elsewhere(tree, *snapshot, name, node)) need.groups.push_back(name);

@@ -17,8 +17,13 @@ std::optional<FenceTrust::Subject> FenceTrust::find_subject() const {
   NodeId next = *others.begin();
   for (const NodeId node : others)
     if (node > host_.self() && next < host_.self()) next = node;
+  const auto can_test = [&](NodeId node) {
+    return fence_device_of(tree, node) && fence_state_of(tree, node) != fence_state::requested;
+  };
+  for (const NodeId node : suspects_& others)
+    if (can_test(node)) next = node;
+  if (!can_test(next)) return std::nullopt;
   auto device = fence_device_of(tree, next);
-  if (!device || fence_state_of(tree, next) == fence_state::requested) return std::nullopt;
   return Subject{next, tree.get(node_path(next), node::Joins), std::move(*device)};
 }
 
@@ -37,7 +42,9 @@ void FenceTrust::on_time(Instant now) {
   record(now);
 }
 
-void FenceTrust::end_pause() {
+void FenceTrust::suspect(NodeId node) {
+  if (node.is_none()) return;
+  suspects_.add(node);
   if (test_ && test_->step == Test::Step::pause) test_->deadline = {};
   look_again();
 }
@@ -76,6 +83,8 @@ void FenceTrust::record(Instant now) {
                                   : fmt::format("cannot be tested from '{}': the fence agent {}",
                                                 node_name(tree, host_.self()), test_->result.failure);
   if (trusted == before && problem == tree.get(key, node::FenceTestProblem)) {
+    if (suspects_.contains(subject.node)) look_again();
+    suspects_ = suspects_ - NodeSet::of(subject.node);
     test_->step = Test::Step::pause;
     test_->deadline = now + (power == Power::on ? fence_test_interval : fence_test_retry_after);
     return wake(test_->deadline);

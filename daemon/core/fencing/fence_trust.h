@@ -18,8 +18,8 @@ class FenceTrust : public FencingTask {
       : FencingTask(host), order_(std::move(order)) {}
 
   void on_agent_finished(const FenceAgentFinished& result, Instant now);
-  // Asks the device at once, unless a test is under way.
-  void end_pause();
+  // Tests the device of this node once, before the regular test continues.
+  void suspect(NodeId node);
   // Call it only with a lease.
   void on_time(Instant now);
 
@@ -44,6 +44,7 @@ class FenceTrust : public FencingTask {
 
   const std::function<void(FenceOrder)> order_;
   std::optional<Test> test_;
+  NodeSet suspects_;
   uint64_t last_order_ = 0;
 };
 

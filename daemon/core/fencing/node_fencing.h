@@ -27,7 +27,7 @@ class NodeFencing {
   void on_ready();
   void on_committed(const std::vector<ChangeNotice>& notices);
   void on_agent_finished(const FenceAgentFinished& result, Instant now);
-  void test_device_again() { trust_.end_pause(); }
+  void suspect_device(NodeId node) { trust_.suspect(node); }
   void on_time(Instant now);
   Instant next_deadline() const;
 

@@ -179,7 +179,7 @@ void add_resource_verbs(CLI::App* root, Registry& r) {
              "  holdfast resource set web-app RestartThreshold=5 RestartPeriod=600000\n  holdfast resource "
              "set web-fs MountOptions=noatime    takes effect at the next start",
              &o, resource_set);
-  v->add_flag("--force", o->force, "Change the Device even of the only complete half of a running mirror");
+  v->add_flag("--force", o->force, "Change a disk even if a running mirror uses it");
   add_properties(v, o, true);
   v = change(r, resource, "online", "Start a resource and its dependencies",
              "  holdfast resource online web-app", &o, resource_online);

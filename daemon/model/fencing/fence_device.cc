@@ -47,6 +47,12 @@ FenceDevice read_fence_device(const Tree& tree, const std::string& node) {
           Duration::seconds(static_cast<int64_t>(tree.get("cluster", cluster::FenceTimeout)))};
 }
 
+// The standard agents treat '-' and '_' alike.
+bool fakes_power_off(std::string option) {
+  std::ranges::replace(option, '-', '_');
+  return option == "missing_as_off" || option == "network_fencing";
+}
+
 // These return a predicate, or an empty string for a valid item.
 std::string fence_agent_problem(const std::string& agent, bool is_new) {
   if (!agent.starts_with('/') && !(agent.starts_with("fence_") && is_alphanumeric(agent, "_-")))
@@ -61,8 +67,8 @@ std::string fence_option_problem(const FenceItem& item, bool is_secret, bool is_
   if (item.value.find_first_of(std::string_view("\n\r\0", 3)) != std::string::npos) return "has a line break";
   if (same_letters(item.name, "action") || same_letters(item.name, "option"))
     return "sets the action, which holdfastd chooses";
-  if (item.name == "missing_as_off" || item.name == "missing-as-off")
-    return "would count an unknown machine as switched off";
+  if (is_in(item.name, Names{"missing_as_off", "missing-as-off"}) || (is_new && fakes_power_off(item.name)))
+    return "would count a running machine as switched off";
   const bool is_credential = is_new ? is_fence_credential(item.name) : names_a_secret(item.name);
   return !is_secret && is_credential ? "is a credential, which belongs in FenceSecrets" : "";
 }
@@ -72,9 +78,10 @@ std::string fence_option_problem(const FenceItem& item, bool is_secret, bool is_
 bool switches_power(const std::string& agent) {
   const std::string name = base_name(agent);
   return !name.starts_with("fence_heuristics") &&
-         !is_in(name, Names{"fence_scsi", "fence_mpath", "fence_kdump", "fence_brocade", "fence_cisco_mds",
-                            "fence_ifmib", "fence_sanbox2", "fence_compute", "fence_evacuate",
-                            "fence_ack_manual", "fence_aws_vpc_net", "fence_crosslink", "fence_dummy"});
+         !is_in(name,
+                Names{"fence_scsi", "fence_mpath", "fence_kdump", "fence_brocade", "fence_cisco_mds",
+                      "fence_ifmib", "fence_sanbox2", "fence_compute", "fence_evacuate", "fence_ack_manual",
+                      "fence_aws_vpc_net", "fence_crosslink", "fence_dummy", "fence_sbd"});
 }
 
 Status check_fence_setting(const Tree& tree, std::string_view name, const Value& value, bool is_new) {
@@ -109,6 +116,12 @@ Result<FenceDevice> fence_device_of(const Tree& tree, NodeId node) {
     return fail(ErrorCode::invalid_argument,
                 fmt::format("the agent {} does not switch the power", in_one_line(device.agent)), 0,
                 "Set FenceAgents to an agent that does");
+  for (const auto* items : {&device.options, &device.secrets})
+    for (const auto& [name, value] : *items)
+      if (fakes_power_off(name))
+        return fail(ErrorCode::invalid_argument,
+                    fmt::format("the option {} would count a running machine as switched off", name), 0,
+                    "Remove it");
   // The agent would switch off one machine, and confirm that for either node.
   for (const auto& other : all_nodes(tree)) {
     if (other.id == node) continue;
@@ -127,10 +140,16 @@ std::vector<std::string> fence_wiring(const FenceDevice& device) {
   std::vector<std::string> wiring{device.agent};
   for (const auto& [name, value] : device.options)
     if (!is_fence_credential(name)) wiring.push_back(fmt::format("{}={}", name, value));
-  // A secret overrides an option. All users can read the result, so it has only the names.
-  for (const auto& [name, value] : device.secrets)
-    if (!is_fence_credential(name)) wiring.push_back(name);
   return wiring;
+}
+
+bool changes_secret_wiring(const Tree& before, const Tree& after, const std::string& node) {
+  const auto wiring = [&](const Tree& tree) {
+    auto items = fence_items_for(tree, cluster::FenceSecrets, node);
+    std::erase_if(items, [](const auto& item) { return is_fence_credential(item.first); });
+    return items;
+  };
+  return wiring(before) != wiring(after);
 }
 
 bool needs_fence_trust(const Tree& tree) {

@@ -31,6 +31,8 @@ Result<FenceDevice> fence_device_of(const Tree& tree, NodeId node);
 
 // Returns the settings that select the machine. They include no credential.
 std::vector<std::string> fence_wiring(const FenceDevice& device);
+// An address or plug can also be in FenceSecrets. All users can read the wiring, so it omits such items.
+bool changes_secret_wiring(const Tree& before, const Tree& after, const std::string& node);
 bool needs_fence_trust(const Tree& tree);
 // A value of FenceTestProblem.
 inline constexpr const char* fence_device_reports_off =

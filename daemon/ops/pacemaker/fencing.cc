@@ -191,7 +191,7 @@ class FenceSettings {
     const auto members = t_.members.find(id);
     if (members == t_.members.end() || members->second.resources.empty()) return true;
     const std::string& agent = t_.resources[members->second.resources.front()].agent;
-    return core::switches_power(agent);
+    return agent == "fence_sbd" || core::switches_power(agent);
   }
 
   void use(const PowerDevice& device, const std::string& node) {

@@ -44,6 +44,10 @@ void Mirror::read_context(const sdk::Context& context) {
     if (auto names = array_->storage_system(value("Identity")); !names.empty())
       run_.half_systems[disk] = std::move(names);
   }
+  if (run_.reserved.size() == 2)
+    std::erase_if(run_.half_systems, [&](const auto& entry) {
+      return std::ranges::count(run_.reserved, entry.first, &Half::resource) == 0;
+    });
   // The names of a disk that is away cannot be read, so the earlier names stay.
   if (auto names = array_->storage_system(context.text("Quorum")); !names.empty())
     run_.quorum_system = std::move(names);

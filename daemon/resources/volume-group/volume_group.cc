@@ -59,6 +59,7 @@ class VolumeGroupResource : public sdk::Instance {
                   host_.pending(fmt::format("Activating volume group {}.", settings.group)));
     HOLDFAST_TRY(VolumeGroup found, lvm.read(settings.group));
     RETURN_IF_ERROR(check_group(settings, found));
+    RETURN_IF_ERROR(check_not_a_clone(settings, found));
     if (found.activated_at_boot) {
       RETURN_IF_ERROR(lvm.run({"vgchange", "--setautoactivation", "n", settings.group}).map([](auto&&) {}));
       host_.info(
@@ -199,6 +200,21 @@ class VolumeGroupResource : public sdk::Instance {
       return fail(ErrorCode::unsupported,
                   fmt::format("{} is restricted to {} by its system ID", name, found.system_id), 0,
                   "Run on that node: vgchange --systemid '' " + settings.group);
+    return {};
+  }
+
+  // vgrename keeps the UUID, and a start removes the volumes with that UUID.
+  static Status check_not_a_clone(const Settings& settings, const VolumeGroup& found) {
+    std::string prefix;  // as device mapper spells it
+    for (const char c : settings.group) prefix.append(c == '-' ? 2 : 1, c);
+    prefix += '-';
+    for (const auto& volume : active_volumes(lvm_prefix(found.id)))
+      if (!volume.name.starts_with(prefix) || volume.name.starts_with(prefix + '-'))
+        return fail(
+            ErrorCode::foreign,
+            fmt::format("Cannot activate volume group {}: the active volume {} has the same group UUID",
+                        settings.group, volume.name),
+            0, "Give a cloned volume group new UUIDs with: vgimportclone");
     return {};
   }
 

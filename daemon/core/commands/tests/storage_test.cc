@@ -127,7 +127,18 @@ TEST(StorageStacks, TheOnlyCompleteHalfIsProtected) {
                   .done());
   EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "b")));
 
-  apply(tree, Edit().unset("resources/a", resource::PendingChanges).done());
+  apply(tree, Edit()
+                  .set("resources/m", resource::Published, List{"OnlyCopy=a"})
+                  .set("resources/a", resource::Published, List{"Identity=naa.600d"})
+                  .done());
+  EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_RESTART, "a")));
+  EXPECT_TRUE(run(tree, Asked(api::Command::RESOURCE_SET, "a").with("Device", "naa.600d"))) << "the way back";
+
+  apply(
+      tree,
+      Edit().unset("resources/a", resource::PendingChanges).unset("resources/m", resource::Published).done());
+  EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_SET, "b").with("Device", "naa.600c")))
+      << "the disk is in use";
   EXPECT_TRUE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "a")));
   EXPECT_FALSE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "b"))) << "the other half is about to stop";
   EXPECT_TRUE(run(tree, Asked(api::Command::RESOURCE_OFFLINE, "b").force()));
