@@ -76,7 +76,7 @@ bool AvailableRule::could_run(const Group& group, int node) const {
       return std::ranges::any_of(group.resources, [&](const Resource& one) {
         return one.is_service && services_.runs(group, one, group.owner);
       });
-    if (&other == &services_.root(group) && !other.dependencies.empty()) return true;
+    if (&services_.root(other) == &services_.root(group) && !other.dependencies.empty()) return true;
     return (&services_.root(other) == &services_.root(group) ||
             (other.apart_from == group.name && other.owner == node)) &&
            std::ranges::any_of(other.resources,
@@ -183,7 +183,10 @@ void AvailableRule::observe(bool applies) {
     outage.has_failure = outage.has_failure || has_failure(group);
     for (int node = 1; node <= world_.nodes(); ++node)
       if (!applies || !could_run(group, node)) outage.unsuitable.insert(node);
-    if (has_failure(group) || services_.is_broken(group, group.owner)) outage.tried.insert(group.owner);
+    // The failure may be published only after the outage has begun.
+    if ((has_failure(group) || services_.is_broken(group, group.owner)) &&
+        outage.tried.insert(group.owner).second && outage.tried.size() == 1)
+      outage.deadline.reset();
     outage.tried.insert(group.retried_on.begin(), group.retried_on.end());
     const auto remedy = applies ? find_remedy(group, outage.tried) : std::nullopt;
     if (!remedy) {

@@ -136,8 +136,12 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
     Resource& added = group.resources.emplace_back(read_resource(tree, resource));
     if (key.number("Retired") != 0) added.is_wanted = false;
     group.is_wanted = group.is_wanted || added.is_wanted;
-    group.is_exempt = group.is_exempt || tree.number(core::resource_path(resource), "Maintenance") != 0 ||
-                      !core::failover::read_left(tree, resource).empty() || has_taken_address(tree, resource);
+    group.is_exempt =
+        group.is_exempt || tree.number(core::resource_path(resource), "Maintenance") != 0 ||
+        !core::failover::read_left(tree, resource).empty() || has_taken_address(tree, resource) ||
+        // Without a proof that earlier NVMe writes have ended, only an administrator may start the disk.
+        tree.get(core::resource_path(resource), core::resource::Message)
+            .starts_with("Cannot prove that the writes");
   }
   return group;
 }

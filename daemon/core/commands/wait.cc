@@ -286,6 +286,8 @@ WaitResult judge_instances(const Tree& tree, NodeSet members, const Wait& wait, 
   const bool starts = wait.kind == Wait::Kind::group_online || wait.kind == Wait::Kind::resource_online;
   const auto resources = tree.resources_of(group);
   if (resources.empty()) return reached();
+  if (wait.kind == Wait::Kind::resource_online && (members & possible_owners(tree, group)).empty())
+    return failed(fmt::format("no possible owner of the parallel group '{}' is running", group));
   auto out = reached();
   for (const NodeId node :
        members&(starts ? possible_owners(tree, group) : failover::instance_nodes(tree, group))) {

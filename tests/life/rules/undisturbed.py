@@ -117,7 +117,10 @@ class Undisturbed(Rule):
                             for rival in config.related(group, "PreferApartFrom"))
             leader = config.leader(group)
             misplaced = leader != group and not all(config.allows(name, node) for name in config.members(group) for node in before.group_nodes(leader))
-            if check_failed or fails_back or separates or misplaced:
+            # A Failed group is retried on a node that has become available.
+            retries = (outcome.commands("node resume") or set(after.members) - set(before.members)) and any(
+                shown["name"] == group and shown["state_text"] == "Failed" for member in before.members for shown in before.nodes[member].status["groups"])
+            if check_failed or fails_back or separates or misplaced or retries:
                 found |= config.unit(group)
         return found
 

@@ -350,6 +350,9 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
     local.started_here = false;
     return;
   }
+  // A restart would stay pending for as long as a provider is switched off.
+  if (machine.is<Machine::Restarting>() && !provided(run, i) && run.switched_off[i])
+    machine.forget_failures();
   if (local.wanted) choose_monitor(resource, local);  // The monitor starts while the providers come online.
   // A running dependent still belongs to the previous start of this resource.
   if (!provided(run, i) || awaits_provider(resource) || needed(run, i) ||

@@ -133,8 +133,9 @@ class Executor {
     Resources resources;
     std::vector<Local*> locals;
     failover::DependencyGraph graph;
-    std::vector<bool> sound;  // online and staying online, like everything that it needs
-    std::vector<bool> goals;  // should run now
+    std::vector<bool> switched_off;  // The resource, or a provider that it needs, is not wanted online.
+    std::vector<bool> sound;         // online and staying online, like everything that it needs
+    std::vector<bool> goals;         // should run now
     bool may_run = false;
     bool overrides_maintenance = false;
     bool awaits_required = false;    // Stopped resources must not start yet (R8).

@@ -55,6 +55,15 @@ Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector
                    [](const Local* local) { return local->started_here; }))
     run.permission =
         failover::permission_to_start(host_.database(), names, host_.self(), host_.wall_time_ms());
+  run.switched_off.resize(names.size());
+  for (const size_t i : run.graph.providers_first)
+    run.switched_off[i] = !run.resources[i].persistent.value_or(group.persistent) ||
+                          std::ranges::any_of(run.resources[i].needs, [&](const auto& either) {
+                            return std::ranges::all_of(either, [&](const std::string& name) {
+                              const auto provider = run.graph.index.find(name);
+                              return provider == run.graph.index.end() || run.switched_off[provider->second];
+                            });
+                          });
   run.sound.resize(names.size());
   for (const size_t i : run.graph.providers_first) run.sound[i] = is_sound(run, i);
   return run;

@@ -60,10 +60,15 @@ bool still_serves(const Subject& s) {
 
 // The nodes on which another attempt would stop a healthy service.
 NodeSet costly_nodes(const Subject& s) {
-  // Each move would restart the wait of a leader that has this follower in its Dependencies.
-  const bool delays_leader = !s.links.leader.empty() &&
-                             is_in(s.group.name, failover::read_group(s.tree, s.links.leader).dependencies);
-  if (still_serves(s) || other_member_runs(s) || delays_leader) return node_ids(s.tree);
+  // Each move would restart the wait of another group of the unit for its Dependencies.
+  const std::string& leader = s.now.relations().placed_with(s.group.name);
+  const auto waits = [&](const std::string& name) {
+    return name != s.group.name && !s.tree.get(group_path(name), group::Dependencies).empty() &&
+           failover::should_run(s.tree, name);
+  };
+  if (still_serves(s) || other_member_runs(s) || waits(leader) ||
+      std::ranges::any_of(s.now.relations().of(leader).followers, waits))
+    return node_ids(s.tree);
   NodeSet nodes;
   for (const auto& other : s.links.displaces)
     if (failover::is_running(s.tree, other, s.now.members)) nodes.add(s.now.snapshot().node_of(other));
