@@ -119,7 +119,8 @@ def test_the_trust_ends_after_off_from_any_node_and_after_a_new_secret_address()
         file.write_text(f"password={PASSWORD}\nn2:ipport=9\n")
         n1.cli("cluster", "set", "--from-file", f"FenceSecrets={file}")
         assert not n1.json("db", "get", "nodes/2").get("FenceTrustedFor") and n1.json("db", "get", "nodes/1")["FenceTrustedFor"]
-        for setting in "FenceAgents=fence_sbd", "FenceAgents=fence_crosslink", "FenceOptions=network-fencing=1", "FenceOptions=hexadecimal_kg=1":
+        for setting in "FenceAgents=fence_sbd", "FenceAgents=fence_crosslink", "FenceOptions=network-fencing=1", "FenceOptions=hexadecimal_kg=1", \
+                "FenceOptions=proxy=http://bob:word@proxy.invalid":
             assert n1.cli("cluster", "set", setting, check=False).returncode == 1, setting
 
 

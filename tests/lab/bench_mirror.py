@@ -21,7 +21,7 @@ def measure(cluster: MirrorPair) -> None:
     """Destroys the file system of the group."""
     owner = cluster.wait_owner(cluster.witness, "twin")
     cluster.holdfast("resource offline twin-fs")
-    array = owner.check("ls /sys/block | grep ^md").strip()
+    array = owner.check("grep -o ^md[0-9]* /proc/mdstat").strip()
     devices = ["/dev/" + owner.check(f"ls /sys/block/{array}/holders").strip(), f"/dev/{array}"]
     for load, (size, count) in LOADS.items():
         seconds: dict[str, list[float]] = {device: [] for device in devices}

@@ -293,7 +293,7 @@ def test_luks_on_a_mirror_carries_a_volume_group(cluster):
     for name in "twin-app", "twin-fs":
         cluster.holdfast(f"resource delete {name}")
     cluster.holdfast("resource online twin-mirror")
-    owner.check("dd if=/dev/zero of=/dev/$(ls /sys/block | grep ^md) bs=1M oflag=direct; true", timeout=300)
+    owner.check("dd if=/dev/zero of=/dev/$(grep -o ^md[0-9]* /proc/mdstat) bs=1M oflag=direct; true", timeout=300)
     cluster.holdfast(f"resource create twin-luks --group twin --type luks VolumeName=twin KeyFile={KEY} Dependencies=twin-mirror")
     owner.check("holdfast --yes group prepare twin && vgcreate -q deep /dev/mapper/twin && lvcreate -q -n data -l 100%FREE deep && "
                 "mkfs.ext4 -q /dev/deep/data && vgchange -qan deep", timeout=300)

@@ -86,12 +86,13 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
 void validate_mirror(const api::ResourceStatus& mirror, const std::string& owner,
                      const std::map<std::string, std::vector<Seen>>& by_resource, CheckReport* report) {
   if (const auto guarantee = published_value(mirror.published(), published_name::guarantee);
-      guarantee.starts_with("off"))
+      guarantee != "on" && mirror.state_text() == "Online")
     report->warn(
         owner, "disks",
         fmt::format(
             "Mirror '{}' needs an administrator if its owner and an array fail together. Its guarantee is {}",
-            mirror.name(), guarantee));
+            mirror.name(),
+            guarantee.empty() ? "off, because an earlier release has started the mirror" : guarantee));
   auto disks = core::failover::providers_named({mirror.dependencies().begin(), mirror.dependencies().end()});
   disks.emplace_back();                           // the quorum LUN
   std::map<std::string, std::string> first_disk;  // by name of the array

@@ -17,8 +17,15 @@ Status Planner::cluster_set() {
   Tree changed;
   RETURN_IF_ERROR(changed.load(tree_.to_proto("cluster")));
   changed.apply(edit_.done(), Sequence{1});
-  for (const auto& node : all_nodes(tree_))
+  const bool repeats_options =
+      given(cluster::FenceOptions) != nullptr &&
+      changed.get("cluster", cluster::FenceOptions) == tree_.get("cluster", cluster::FenceOptions);
+  for (const auto& node : all_nodes(tree_)) {
     if (changes_secret_wiring(tree_, changed, node.name)) edit_.unset(node.key, node::FenceTrustedFor);
+    if (tree_.get(node.key, node::FenceTestProblem) == fence_device_is_disproved &&
+        (repeats_options || changes_wiring(tree_, changed, node.name)))
+      edit_.unset(node.key, node::FenceTestProblem);
+  }
   // This applies even to an unchanged value, because this node's database may be behind.
   const bool timed =
       std::any_of(command_.properties().begin(), command_.properties().end(), [](const auto& given) {

@@ -18,7 +18,8 @@ std::optional<FenceTrust::Subject> FenceTrust::find_subject() const {
   for (const NodeId node : others)
     if (node > host_.self() && next < host_.self()) next = node;
   const auto can_test = [&](NodeId node) {
-    return fence_device_of(tree, node) && fence_state_of(tree, node) != fence_state::requested;
+    return fence_device_of(tree, node) && fence_state_of(tree, node) != fence_state::requested &&
+           tree.get(node_path(node), node::FenceTestProblem) != fence_device_is_disproved;
   };
   for (const NodeId node : suspects_& others)
     if (can_test(node)) next = node;
@@ -91,6 +92,7 @@ void FenceTrust::record(Instant now) {
   }
   Edit edit;
   require_same_incarnation(tree, subject.node, &edit);
+  edit.require_unchanged("cluster", Sequence{tree.key("cluster").changed_at});  // The settings were tested.
   edit.set(key, node::FenceTrustedFor, trusted).set(key, node::FenceTestProblem, problem);
   // The next evaluation repeats this call, and finds the result recorded unless the commit has failed.
   propose(edit,

@@ -47,12 +47,6 @@ FenceDevice read_fence_device(const Tree& tree, const std::string& node) {
           Duration::seconds(static_cast<int64_t>(tree.get("cluster", cluster::FenceTimeout)))};
 }
 
-// The standard agents treat '-' and '_' alike.
-bool fakes_power_off(std::string option) {
-  std::ranges::replace(option, '-', '_');
-  return option == "missing_as_off" || option == "network_fencing";
-}
-
 // These return a predicate, or an empty string for a valid item.
 std::string fence_agent_problem(const std::string& agent, bool is_new) {
   if (!agent.starts_with('/') && !(agent.starts_with("fence_") && is_alphanumeric(agent, "_-")))
@@ -69,11 +63,16 @@ std::string fence_option_problem(const FenceItem& item, bool is_secret, bool is_
     return "sets the action, which holdfastd chooses";
   if (is_in(item.name, Names{"missing_as_off", "missing-as-off"}) || (is_new && fakes_power_off(item.name)))
     return "would count a running machine as switched off";
-  const bool is_credential = is_new ? is_fence_credential(item.name) : names_a_secret(item.name);
+  const bool is_credential = is_new ? is_fence_credential(item.name, item.value) : names_a_secret(item.name);
   return !is_secret && is_credential ? "is a credential, which belongs in FenceSecrets" : "";
 }
 
 }  // namespace
+
+bool fakes_power_off(std::string option) {
+  std::ranges::replace(option, '-', '_');  // as the standard agents do
+  return option == "missing_as_off" || option == "network_fencing";
+}
 
 bool switches_power(const std::string& agent) {
   const std::string name = base_name(agent);
@@ -139,7 +138,7 @@ Result<FenceDevice> fence_device_of(const Tree& tree, NodeId node) {
 std::vector<std::string> fence_wiring(const FenceDevice& device) {
   std::vector<std::string> wiring{device.agent};
   for (const auto& [name, value] : device.options)
-    if (!is_fence_credential(name)) wiring.push_back(fmt::format("{}={}", name, value));
+    if (!is_fence_credential(name, value)) wiring.push_back(fmt::format("{}={}", name, value));
   return wiring;
 }
 
@@ -150,6 +149,11 @@ bool changes_secret_wiring(const Tree& before, const Tree& after, const std::str
     return items;
   };
   return wiring(before) != wiring(after);
+}
+
+bool changes_wiring(const Tree& before, const Tree& after, const std::string& node) {
+  return fence_wiring(read_fence_device(before, node)) != fence_wiring(read_fence_device(after, node)) ||
+         changes_secret_wiring(before, after, node);
 }
 
 bool needs_fence_trust(const Tree& tree) {
@@ -169,7 +173,7 @@ Result<FenceDevice> trusted_fence_device(const Tree& tree, NodeId node) {
 std::vector<std::string> exposed_fence_credentials(const Tree& tree) {
   std::set<std::string> names;
   for (const auto& text : tree.get("cluster", cluster::FenceOptions))
-    if (const FenceItem item = parse_fence_item(text, false); is_fence_credential(item.name))
+    if (const FenceItem item = parse_fence_item(text, false); is_fence_credential(item.name, item.value))
       names.insert(item.name);
   return {names.begin(), names.end()};
 }

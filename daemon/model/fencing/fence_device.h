@@ -24,6 +24,8 @@ struct FenceDevice {
 
 // False for the standard agents that only block a disk or a switch port, or only observe a node.
 bool switches_power(const std::string& agent);
+// True for an option with which an agent can report "off" for a running machine.
+bool fakes_power_off(std::string option);
 
 // Fails with `not_found` if the node has no agent, and with `invalid_argument` if its settings cannot be
 // used.
@@ -33,8 +35,11 @@ Result<FenceDevice> fence_device_of(const Tree& tree, NodeId node);
 std::vector<std::string> fence_wiring(const FenceDevice& device);
 // An address or plug can also be in FenceSecrets. All users can read the wiring, so it omits such items.
 bool changes_secret_wiring(const Tree& before, const Tree& after, const std::string& node);
+bool changes_wiring(const Tree& before, const Tree& after, const std::string& node);
 bool needs_fence_trust(const Tree& tree);
-// A value of FenceTestProblem.
+// Values of FenceTestProblem. The first stays until an administrator sets the wiring.
+inline constexpr const char* fence_device_is_disproved =
+    "has confirmed a power-off while the node kept running, and is not used until you set FenceOptions again";
 inline constexpr const char* fence_device_reports_off =
     "reports that the power is off while the node is running";
 // Like fence_device_of(), but fails with `permission` unless the device is trusted.

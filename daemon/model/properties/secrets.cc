@@ -30,7 +30,9 @@ std::string without_secrets(const std::string& text) {
 std::string without_fence_credential(const std::string& item) {
   const size_t equals = item.find('=');
   const std::string name = item.substr(0, equals);
-  if (equals == std::string::npos || !is_fence_credential(name.substr(name.find(':') + 1))) return item;
+  if (equals == std::string::npos ||
+      !is_fence_credential(name.substr(name.find(':') + 1), item.substr(equals + 1)))
+    return item;
   return name + "=" + std::string(secret_shown);
 }
 
@@ -155,8 +157,11 @@ bool names_a_secret(std::string_view name) {
          std::any_of(std::begin(ends), std::end(ends), [&](auto end) { return small.ends_with(end); });
 }
 
-bool is_fence_credential(std::string_view name) {
-  return names_a_secret(name) ||
+bool is_fence_credential(std::string_view name, std::string_view value) {
+  const size_t scheme = value.find("://");
+  const bool has_login =
+      scheme != std::string_view::npos && value.find('@', scheme) != std::string_view::npos;
+  return has_login || names_a_secret(name) ||
          std::ranges::any_of(Names{"community", "pass", "key", "auth", "hexadecimal_kg", "hexadecimal-kg"},
                              [&](std::string_view word) { return same_letters(name, word); });
 }

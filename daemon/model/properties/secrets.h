@@ -20,7 +20,8 @@ inline constexpr std::string_view secret_shown = "(only administrators see it)";
 // "DB_PASSWORD", "AWS_SECRET_ACCESS_KEY", "api-token".
 bool names_a_secret(std::string_view name);
 // Also knows the short names of the standard fence agents, such as the SNMP "community".
-bool is_fence_credential(std::string_view name);
+// True also if the value is a URL with a password.
+bool is_fence_credential(std::string_view name, std::string_view value = {});
 
 // Returns a resource parameter with its secrets hidden. This covers properties that the table marks as
 // secret, logins in LUN URLs, and NAME=VALUE items and unknown parameters that match names_a_secret(). The

@@ -111,6 +111,10 @@ std::optional<PowerDevice> read_device(const Translation& t, Resource& resource)
         "The quorum disk and the watchdog replace SBD. Arm the watchdog after you have stopped sbd.");
   } else if (!agent.starts_with("fence_") || !is_alphanumeric(agent, "_-") || !core::switches_power(agent)) {
     entry.lose("Holdfast runs only fence_* agents that switch the power.");
+  } else if (std::ranges::any_of(resource.parameters, [](const auto& item) {
+               return item.first.starts_with("network") && core::fakes_power_off(item.first);
+             })) {
+    entry.lose("With network fencing, the agent reports 'off' while the node keeps running.");
   } else {
     PowerDevice device{&entry, agent, {}, {}};
     read_plugs(t, resource, &device);
@@ -200,7 +204,7 @@ class FenceSettings {
     agents_.push_back(node + ":" + device.agent);
     for (const auto& [name, value] : options) {
       if (!t_.cib.spend(1, name.size() + value.size())) return;
-      (core::is_fence_credential(name) ? secrets_ : options_)
+      (core::is_fence_credential(name, value) ? secrets_ : options_)
           .push_back(fmt::format("{}:{}={}", node, name, value));
     }
     device.entry->take(fmt::format("Becomes the fence agent of {}.", node));

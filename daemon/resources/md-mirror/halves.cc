@@ -36,7 +36,7 @@ bool same_array(const Half& a, const Half& b) {
 
 // A crash during an update of the superblocks leaves a difference of one event.
 bool supersedes(const Half& half, const Half& other) {
-  if (ran_alone(half)) return true;
+  if (ran_alone(half)) return !other.superblock || same_array(half, other);
   return is_complete(half) && same_array(half, other) &&
          (!is_complete(other) || half.superblock->events > other.superblock->events + 1);
 }
@@ -86,7 +86,18 @@ Result<Halves> choose_by_superblocks(const std::string& mirror, const Halves& ha
                                      const MirrorRecord& record) {
   const Half &a = halves[0], &b = halves[1];
   const bool a_wins = supersedes(a, b), b_wins = supersedes(b, a);
-  if (a_wins != b_wins) return Halves{a_wins ? a : b};
+
+  if (a_wins != b_wins) {
+    // The old disk of a replaced half can have any number of events.
+    const Half &winner = a_wins ? a : b, &loser = a_wins ? b : a;
+    if (names(record.synced, winner) || !names(record.synced, loser) || !is_complete(loser))
+      return Halves{winner};
+    return refuse_start(
+        mirror,
+        fmt::format("'{}' looks newer than '{}', but its disk was not a half of the mirror when it last ran",
+                    winner.resource, loser.resource),
+        halves);
+  }
   if (!a_wins && is_complete(a) && is_complete(b) && same_array(a, b)) {
     // A snapshot of a half has an equal superblock, but other data.
     if (names(record.synced, a) != names(record.synced, b)) return Halves{names(record.synced, a) ? a : b};
@@ -172,6 +183,10 @@ Result<Start> plan_start(const std::string& mirror, const std::vector<Half>& hal
     next.forced = next.survivor;
     next.synced.clear();
   }
+  // M11. Only the owner that has seen a half fail knows whether it has failed a flush.
+  if (!names(record.synced, first) ||
+      (record.survivor.empty() && other != nullptr && supersedes(first, *other)))
+    next.synced.clear();
   return start;
 }
 

@@ -268,10 +268,11 @@ void Mirror::publish_state(const ArrayState& state) {
       complete.insert(member.slot == 0 ? complete.begin() : complete.end(), half.resource);
   }
   const bool has_both = std::ranges::count(state.members, false, &disk::ArrayMember::faulty) > 1;
-  std::string cause = has_both || run_.returning ? fmt::format("The copy to the other half is at {} %",
-                                                               has_both ? state.copied_percent : 0)
-                      : run_.problem.empty()     ? "The other half is missing"
-                                                 : run_.problem;
+  std::string cause =
+      has_both || (run_.returning && run_.problem.empty())
+          ? fmt::format("The copy to the other half is at {} %", has_both ? state.copied_percent : 0)
+      : run_.problem.empty() ? "The other half is missing"
+                             : run_.problem;
   if (state.is_resyncing && complete.size() == 2) complete.pop_back();
   for (const Half& half : run_.reserved)
     if (half.is_silent && complete.size() == 2 && std::erase(complete, half.resource) != 0)
@@ -312,7 +313,10 @@ Status Mirror::review(const sdk::Context& context) {
   Status changed = plan->removed.empty() ? Status() : act(*plan, limits);
   if (changed) changed = examine_returning_half(limits);
   if (changed && (plan = update()) && plan->adds) changed = act(*plan, limits);
-  run_.problem = changed ? "" : changed.error().text();
+  if (!changed && changed.error().text() != run_.problem) host_.warn(changed.error().text());
+  // The cause stays during the pause before the next attempt.
+  if (!changed || (plan && plan->adds) || run_.reserved.size() < 2)
+    run_.problem = changed ? "" : changed.error().text();
   (void)update();
   return {};
 }

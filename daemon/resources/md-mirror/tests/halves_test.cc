@@ -92,6 +92,23 @@ TEST(Halves, ASnapshotOfAHalfIsNotEqualToTheOtherHalf) {
             "b");
 }
 
+TEST(Halves, TheOldDiskOfAReplacedHalfDoesNotWin) {
+  EXPECT_EQ(started({half("a", Kind::alone, 50), half("b", Kind::mirrored, 50)}), "a");
+  EXPECT_EQ(started({half("a", Kind::alone, 50), half("b", Kind::mirrored)}, {.synced = {"naa.b", "naa.c"}}),
+            "refused");
+  Half foreign = half("a", Kind::alone, 50);
+  foreign.superblock->uuid = "5:6:7:8";
+  EXPECT_EQ(started({foreign, half("b", Kind::mirrored)}), "refused");
+}
+
+TEST(Halves, AHalfThatWasDroppedWithoutARecordGetsAFullCopy) {
+  const std::vector halves = {half("a", Kind::alone, 12), half("b", Kind::mirrored)};
+  MirrorRecord record{.synced = {"naa.a", "naa.b"}};
+  EXPECT_TRUE(plan_start("m", halves, record, "", true).value().record.synced.empty());
+  record.survivor = "naa.a";
+  EXPECT_EQ(plan_start("m", halves, record, "", true).value().record.synced, record.synced);
+}
+
 TEST(Halves, AfterACrashOnlyTheSourceOfTheResyncIsCurrent) {
   std::vector halves = {half("a", Kind::mirrored), half("b", Kind::mirrored)};
   halves[0].superblock->slot = 1;
