@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The device-mapper target "holdfast-mirror" lies on top of an MD mirror. It holds the completions of
+ * The device-mapper target "holdfast-mirror" is a device above an MD mirror. It holds the completions of
  * writes while a watched half has a new error. See docs/internals/protocols/mirror.md.
  *
  * Table: START LENGTH holdfast-mirror DEVICE TIMEOUT_MS

@@ -10,8 +10,9 @@ from rules.promises import PROMISES
 READ_ONLY = {
     "status", "log", "events", "watch", "postmortem", "whatif", "report", "version", "why group", "why resource", "host check", "cluster status",
     "cluster show", "cluster export", "node list", "node show", "network list", "group list", "group show", "group drill", "group templates",
-    "resource list", "resource show", "resource wait", "resource-type list", "resource-type show", "alert list", "db list", "db get", "db watch", "db export", "db diff",
-    "backup inspect", "checkpoint list", "checkpoint show", "checkpoint diff", "checkpoint save", "quorum status", "quorum verify", "import pacemaker"}
+    "resource list", "resource show", "resource wait", "resource-type list", "resource-type show", "alert list", "db list", "db get", "db watch",
+    "db export", "db diff", "backup inspect", "checkpoint list", "checkpoint show", "checkpoint diff", "checkpoint save", "quorum status",
+    "quorum verify", "import pacemaker"}
 BLOCK_DEVICE = "needs a data disk, which only tests/lab has"
 WITHOUT_ACTION = {
     "cluster create": "the rig runs it for each new cluster",

@@ -40,7 +40,7 @@ AREAS = (
     # about two points below the measured values, and only detect a loss. Raise them when the coverage grows.
     Area("requests", 87, 81, tuple(f"daemon/core/{name}" for name in ("checkpoint", "cluster", "commands", "explain", "status"))),
     Area("model", 84, 73, tuple(
-        f"daemon/model/{name}" for name in ("database", "fencing", "lun", "relations", "schema", "state", "configuration/rebuild.cc"))),
+        f"daemon/model/{name}" for name in ("database", "fencing", "lun", "mirror", "relations", "schema", "state", "configuration/rebuild.cc"))),
     Area("runtime", 85, 77, (
         *(f"daemon/service/{name}" for name in ("runtime", "monitors/pool", "quorum_disk/lun_executor.cc", "quorum_disk/shared_host_guard.cc")),
         *(f"daemon/monitor/runtime/{name}.cc"

@@ -200,7 +200,7 @@ void MdKernel::complete_write() {
   mount_->seen.at(write.block) = write.value;
   for (size_t block = 0; block < mount_->seen.size(); ++block)
     disks_.acknowledged.at(block) = std::max(disks_.acknowledged.at(block), mount_->seen.at(block));
-  if (disks_.on_acknowledged) disks_.on_acknowledged();
+  if (disks_.on_acknowledged) disks_.on_acknowledged(machine_.id);
 }
 
 void MdKernel::copy_block() {

@@ -37,7 +37,7 @@ struct MirrorDisks {
   uint64_t first_valid_mount = 0;  // The writes of earlier mounts were given up.
   bool may_lose = false;           // The next mount may find outdated data.
   std::function<void(const std::string&)> on_violation;
-  std::function<void()> on_acknowledged;
+  std::function<void(int node)> on_acknowledged;
 
   // As `group prepare` does.
   void format(const Target& first, const Target& second);

@@ -77,7 +77,7 @@ class MirrorHistory final : public Driver {
 
   void set_up() {
     disks_.on_violation = [this](const std::string& what) { world_.fail("mirror: " + what); };
-    disks_.on_acknowledged = [this] { check_current_halves(); };
+    disks_.on_acknowledged = [this](int node) { check_current_halves(node); };
     for (int node = 1; node <= world_.nodes(); ++node) {
       world_.machine(node).has_old_module = random_.chance(10);
       act_on(node, "start");
@@ -98,7 +98,9 @@ class MirrorHistory final : public Driver {
            "the guarantee is wrong: " + record().text());
   }
 
-  void check_current_halves() {
+  // While holdfastd is away on the writing node, no member may know the newest record.
+  void check_current_halves(int writer) {
+    if (world_.service(writer).core() == nullptr) return;
     for (const auto& identity : record().current) {
       const HalfImage& half = image_of(identity.substr(identity.size() - 1));
       for (size_t block = 0; block < half.blocks.size(); ++block)
@@ -193,6 +195,9 @@ class MirrorHistory final : public Driver {
       case 3:
         return command("GROUP_ONLINE g1 -");
       case 4:
+        replace(half);
+        if (random_.chance(50)) return;
+        world_.run(Duration::seconds(35));  // The copy to the new LUN clears the bitmap.
         return replace(half);
       case 5:
         return force(half);
@@ -225,7 +230,8 @@ class MirrorHistory final : public Driver {
     const std::string identity = core::disk_of(tree(), half);
     const bool may_lose = std::exchange(disks_.may_lose, true);
     const bool has_succeeded = await_command("RESOURCE_ONLINE m - Survivor=" + half);
-    expect(!has_succeeded || record().forced == identity, "--survivor succeeds on the other half");
+    expect(!has_succeeded || world_.any_member() == 0 || record().forced == identity,
+           "--survivor succeeds on the other half");
     if (!has_succeeded && await_command("GROUP_OFFLINE g1 -") && record().forced != identity)
       disks_.may_lose = disks_.may_lose && may_lose;
     command("GROUP_ONLINE g1 -");

@@ -5,13 +5,12 @@
 #include "core/commands/planner.h"
 #include "core/failover/placement/policy.h"
 #include "model/lun/store.h"
+#include "model/mirror/mirror.h"
 #include "model/properties/fields.h"
 #include "model/schema/conflicts.h"
 #include "model/state/disks.h"
 #include "model/state/facts.h"
 #include "model/state/left.h"
-#include "model/state/mirror.h"
-#include "model/state/report_request.h"
 #include "model/state/storage_stack.h"
 
 namespace holdfast::core {
@@ -437,10 +436,11 @@ void Planner::raise_generation_floor(uint64_t counter) {
   edit_.set("cluster", cluster::GenerationFloor, counter);
 }
 
-// See model/state/report_request.h.
+// An owner does not publish the first 100 ms of a start, so a resource can run while it is shown as Offline.
 void Planner::request_report_if_starting(const std::string& resource) {
+  constexpr uint64_t level_of_report_requests = 5;
   const std::string key = group_path(tree_.get(resource_path(resource), resource::Group));
-  if (tree_.get("cluster", cluster::FunctionalLevel) >= group::level_of_report_requests &&
+  if (tree_.get("cluster", cluster::FunctionalLevel) >= level_of_report_requests &&
       context_.members.contains(NodeId{tree_.get(key, group::Owner)}) && wanted_online(tree_, resource) &&
       effective_resource_state(tree_, context_.members, resource) == ResourceState::offline)
     put(key, group::ReportRequested, 1);

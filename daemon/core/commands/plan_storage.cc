@@ -4,10 +4,10 @@
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "model/lun/store.h"
+#include "model/mirror/mirror.h"
 #include "model/properties/fields.h"
 #include "model/schema/configuration_rules.h"
 #include "model/state/disks.h"
-#include "model/state/mirror.h"
 #include "model/state/storage_stack.h"
 #include "proto/published.h"
 

@@ -13,7 +13,6 @@
 #include "model/state/disks.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/report_request.h"
 #include "model/state/retries.h"
 #include "model/state/storage_stack.h"
 #include "model/state/supervised.h"

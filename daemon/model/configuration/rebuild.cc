@@ -5,9 +5,9 @@
 #include "model/database/paths.h"
 #include "model/lun/lineage.h"
 #include "model/lun/store.h"
+#include "model/mirror/mirror.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
-#include "model/state/mirror.h"
 #include "model/state/nodes.h"
 
 namespace holdfast::core {

@@ -117,6 +117,8 @@ inline constexpr NumberField FailedOn{"FailedOn"}, FailedOnSince{"FailedOnSince"
 // See model/relations/parallel.h.
 inline constexpr TextField InstanceOf{"InstanceOf"};
 inline constexpr FlagField Retired{"Retired"};
+// A command waits until the owner has published its states, and has removed this value.
+inline constexpr FlagField ReportRequested{"ReportRequested"};
 }  // namespace group
 
 namespace history {
@@ -150,7 +152,7 @@ inline constexpr NumberField RestartRequest{"RestartRequest"}, RestartGeneration
 inline constexpr ListField PendingChanges{"PendingChanges"};
 // An object that the plug-in has chosen by itself, such as a volume. See proto/published.h.
 inline constexpr TextField Chosen{"Chosen"};
-// See model/state/mirror.h.
+// See model/mirror/mirror.h.
 inline constexpr TextField SurvivorRequest{"SurvivorRequest"};
 inline constexpr NumberField SurvivorRequestedAt{"SurvivorRequestedAt"};
 // `backup restore` keeps the resource offline until its files are stored.

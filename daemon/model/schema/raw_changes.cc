@@ -9,7 +9,6 @@
 #include "model/schema/objects.h"
 #include "model/state/disks.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/report_request.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core {

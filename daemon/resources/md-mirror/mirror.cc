@@ -5,7 +5,6 @@
 #include "base/assert.h"
 #include "base/disk_identity.h"
 #include "base/time/clock.h"
-#include "proto/published.h"
 
 namespace holdfast::mirror {
 namespace {
@@ -278,14 +277,13 @@ void Mirror::publish_state(const ArrayState& state) {
     if (half.is_silent && complete.size() == 2 && std::erase(complete, half.resource) != 0)
       cause = "The other half does not answer";
   const std::string problem = guarantee_problem(state);
-  host_.publish(published_name::chosen.data(), run_.record.text());
-  host_.publish_if_set(published_name::only_copy.data(), complete.size() == 1 ? complete.front() : "");
-  host_.publish_if_set(
-      published_name::warning.data(),
-      complete.size() == 1
-          ? fmt::format("The mirror is degraded: only '{}' has all data. {}", complete.front(), cause)
-          : "");
-  host_.publish(published_name::guarantee.data(),
+  host_.publish("Chosen", run_.record.text());
+  host_.publish_if_set("OnlyCopy", complete.size() == 1 ? complete.front() : "");
+  host_.publish_if_set("Warning", complete.size() == 1
+                                      ? fmt::format("The mirror is degraded: only '{}' has all data. {}",
+                                                    complete.front(), cause)
+                                      : "");
+  host_.publish("Guarantee",
                 !run_.record.current.empty()
                     ? "on"
                     : "off, because " + (problem.empty() ? "no half is known to be intact" : problem));

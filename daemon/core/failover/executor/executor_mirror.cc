@@ -1,8 +1,8 @@
 // Commits the records that plug-ins wait for. See docs/internals/protocols/mirror.md.
 #include "base/mirror_record.h"
 #include "core/failover/executor/executor.h"
+#include "model/mirror/mirror.h"
 #include "model/properties/fields.h"
-#include "model/state/mirror.h"
 #include "model/state/storage_stack.h"
 
 namespace holdfast::core {

@@ -1,4 +1,4 @@
-#include "model/state/mirror.h"
+#include "model/mirror/mirror.h"
 
 #include "base/mirror_record.h"
 #include "model/database/paths.h"
