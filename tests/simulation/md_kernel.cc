@@ -371,7 +371,7 @@ class MdKernel::Operations final : public mirror::Array {
 
   Result<std::string> make_gate() override {
     if (!kernel_->array_) return fail(gone().error());
-    kernel_->array_->gate.emplace();
+    kernel_->array_->gate = MirrorGate{};
     return std::string("/dev/mapper/mirror");
   }
   Status watch(const gates::Watch& watch) override {

@@ -7,6 +7,7 @@
 #include "base/time/clock.h"
 #include "frontends/cli/common/actions.h"
 #include "holdfast/named.h"
+#include "ops/session/service.h"
 #include "proto/published.h"
 
 namespace holdfast::cli {
