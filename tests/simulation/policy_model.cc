@@ -261,7 +261,9 @@ std::string Model::due() const {
         ((must_leave(group) || group.cold_until != 0) && !best_nodes(group, true).empty()))
       return group.name + " must move";
     if (group.runs && !group.wanted) return group.name + " must stop";
-    if (group.runs == group.wanted && failback_target(group, 0) != 0) return group.name + " must fail back";
+    const bool would_wait = group.wanted && group.after >= 0 && !groups[group.after].runs;
+    if (group.runs == group.wanted && !would_wait && failback_target(group, 0) != 0)
+      return group.name + " must fail back";
     const bool its_turn = group.started || group.after < 0 || groups[group.after].runs ||
                           now >= group.waiting_since + dependency_timeout;
     if (could_start(group) && its_turn) return group.name + " must start";

@@ -67,7 +67,7 @@ Status Planner::check_keeps_a_copy(const std::string& mirror, const std::vector<
   }
   if (lost.empty()) return {};
   const std::string problem = fmt::format("disk '{}' is the only complete half of mirror '{}'", lost, mirror);
-  if (context_.stored) {  // A restore or an undo has no --force.
+  if (context_.stored) {  // A restore or an undo cannot be forced.
     add_remark("Warning: " + problem + ", so the mirror will stop");
     return {};
   }

@@ -67,7 +67,7 @@ TEST_F(Fencing, BadSettingsAreRefusedWithoutShowingTheirValues) {
                {"FenceAgents", "n9:fence_ipmilan", "unknown node 'n9'"},
                {"FenceOptions", "password=hidden", "belongs in FenceSecrets"},
                {"FenceOptions", "action=reboot", "sets the action"},
-               {"FenceOptions", "missing_as_off=1", "unknown machine"},
+               {"FenceOptions", "missing_as_off=1", "running machine"},
                {"FenceSecrets", "hidden", "is not NAME=VALUE"},
                {"FenceSecrets", "password=hidden\naction=on", "FenceSecrets"},
                {"FenceSecrets", "password=hidden,password=hidden2", "item 2 of FenceSecrets repeats"}};
