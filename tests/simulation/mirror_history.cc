@@ -228,6 +228,7 @@ class MirrorHistory final : public Driver {
     world_.run(Duration::seconds(2));
     if (!await_command("GROUP_OFFLINE g1 -")) return;
     const std::string identity = core::disk_of(tree(), half);
+    if (identity.empty()) return command("GROUP_ONLINE g1 -");  // during a regroup
     const bool may_lose = std::exchange(disks_.may_lose, true);
     const bool has_succeeded = await_command("RESOURCE_ONLINE m - Survivor=" + half);
     expect(!has_succeeded || world_.any_member() == 0 || record().forced == identity,
