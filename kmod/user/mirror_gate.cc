@@ -1,8 +1,5 @@
 #include "kmod/user/mirror_gate.h"
 
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
-
 #include <sstream>
 
 #include "base/io/local_socket.h"
@@ -23,6 +20,10 @@ std::string name_of(const std::string& array) {
 std::string block_attribute(const std::string& device, const char* name) {
   return std::string(
       trim(read_file(fmt::format("/sys/class/block/{}/{}", base_name(device), name)).value_or("")));
+}
+
+uint64_t size_of(const std::string& device) {
+  return to_number<uint64_t>(block_attribute(device, "size")).value_or(0);
 }
 
 std::string table_of(const std::string& array, Duration hold_timeout) {
@@ -61,7 +62,7 @@ std::optional<Errors> errors_of(const std::string& device) {
 Result<std::string> make_mirror_gate(const std::string& array, Duration hold_timeout, Duration timeout) {
   const std::string what = "creating the mirror gate of /dev/" + array, name = name_of(array);
   const std::string table = table_of(array, hold_timeout);
-  const uint64_t sectors = to_number<uint64_t>(block_attribute(array, "size")).value_or(0);
+  const uint64_t sectors = size_of(array);
   const auto make = [&] {
     uint64_t device = 0;
     return make_map(name.c_str(), HOLDFAST_MIRROR_TARGET, sectors, table.c_str(), &device);
@@ -92,9 +93,6 @@ bool is_mirror_gate_closed(const std::string& array) {
 
 Result<bool> grow_mirror_gate(const std::string& array, Duration hold_timeout, Duration timeout) {
   const std::string name = name_of(array), table = table_of(array, hold_timeout);
-  const auto size_of = [](const std::string& device) {
-    return to_number<uint64_t>(block_attribute(device, "size")).value_or(0);
-  };
   const uint64_t sectors = size_of(array);
   // The reload would wait for held requests, and would open a closed gate.
   if (sectors <= size_of(find_mirror_gate(array)) || status_of(name, HOLDFAST_MIRROR_TARGET) != "open")

@@ -5,6 +5,7 @@
 #include "base/text/shell_word.h"
 #include "check/cluster/check_node.h"
 #include "check/report/most_frequent.h"
+#include "holdfast/named.h"
 #include "iscsi/block/nvme_controllers.h"
 #include "model/state/facts.h"
 #include "proto/published.h"
@@ -154,10 +155,8 @@ void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) 
   if (member == nodes.end()) return;
   for (const auto& resource : member->status.resources())
     if (resource.type() == core::md_mirror::type_name) {
-      const auto& groups = member->status.groups();
-      const auto group =
-          std::ranges::find_if(groups, [&](const auto& one) { return one.name() == resource.group(); });
-      validate_mirror(resource, group == groups.end() ? member->name : group->owner(), by_resource, report);
+      const auto* group = client::find_named(member->status.groups(), resource.group());
+      validate_mirror(resource, group == nullptr ? member->name : group->owner(), by_resource, report);
     }
 }
 

@@ -464,9 +464,10 @@ void Resource::finished_online(Outcome outcome, Instant now) {
   up.event_fd = outcome.event_fd;
   up.looks_alive_at = next_check(now, looks_alive_every_);
   up.is_alive_at = next_check(now, is_alive_every_);
-  up.review_at = plugin_.review() != nullptr ? next_check(now, review_interval) : Instant::infinite();
-  if (const auto* starting = std::get_if<ComingUp>(&life_); starting != nullptr && starting->was_refreshed)
-    up.review_at = plugin_.review() != nullptr ? now : Instant::infinite();
+  const auto* starting = std::get_if<ComingUp>(&life_);
+  const bool was_refreshed = starting != nullptr && starting->was_refreshed;
+  up.review_at = was_refreshed ? now : next_check(now, review_interval);
+  if (plugin_.review() == nullptr) up.review_at = Instant::infinite();
   up.said = outcome.text;
   up.published = glue_->published();
   life_ = std::move(up);
