@@ -43,6 +43,7 @@ struct NodeConfig {
     std::string device;  // lun: iscsi://… or /dev/…; local: path of a file
     std::string
         initiator_name;  // iSCSI only; differs between nodes, never changes (registrations belong to it)
+    std::vector<std::string> witnesses;  // further devices to look at; the superblock says which count
   } quorum;
 
   struct Watchdog {

@@ -368,7 +368,7 @@ void NodeHost::set_gates(const core::GateLease& lease) {
 }
 
 void NodeHost::execute(const core::LunOp& op) {
-  const Disk& disk = op.successor ? successor_disk_ : disk_;
+  const Disk& disk = op.slot == core::successor_slot ? successor_disk_ : disk_;
   disk.lane->post([this, op = op, executor = disk.executor, process = process_] {
     core::LunResult result = executor->run(op);
     // Later: what the step does may end the life that this belongs to.

@@ -20,7 +20,7 @@ Core::Core(CoreConfig config)
       lane_([this](LunOp op) { out_.lun.push_back(std::move(op)); }),
       successor_(
           [this](LunOp op) {
-            op.successor = true;
+            op.slot = successor_slot;
             out_.lun.push_back(std::move(op));
           },
           uint64_t{1} << 63),

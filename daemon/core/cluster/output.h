@@ -112,7 +112,9 @@ struct Output {
   std::vector<Question> questions;
   std::vector<Planning> plannings;
   std::vector<Subscription> subscriptions;
-  std::optional<std::string> quorum_device;          // A new quorum device, which the node must store.
+  std::optional<std::string> quorum_device;  // A new quorum device, which the node must store.
+  // The devices of all witnesses, which the node must store. The configured device keeps its local name.
+  std::optional<std::vector<std::string>> witnesses;
   std::optional<tree::Tree> roster;                  // The node list, received as a non-member.
   std::optional<std::vector<NodeAddress>> networks;  // New networks of this node, which it must store.
   bool nodes_changed = false;  // addresses, ports or fingerprints in the database changed

@@ -36,6 +36,9 @@ class Planner {
   Status cluster_confirm();
   Status quorum_move();
   Status quorum_replace();
+  Status quorum_set();
+  Status check_quorum_device(const std::string& device);
+  Status want_witnesses(const std::vector<std::string>& devices);
   // plan_node.cc
   Status node_add();
   Status node_pause();

@@ -13,6 +13,10 @@
 
 namespace holdfast::core {
 
+inline constexpr uint8_t first_slot = 0;      // starts with the device in holdfast.toml
+inline constexpr uint8_t successor_slot = 1;  // the new LUN of `quorum replace`
+inline constexpr uint8_t slots_max = 20;      // the remaining slots serve further witnesses
+
 struct LunOp {
   enum class Kind : uint8_t {
     open,
@@ -29,12 +33,13 @@ struct LunOp {
   };
   uint64_t token = 0;
   Kind kind = Kind::open;
-  bool successor = false;  // Use the separate session of the replacement LUN.
-  std::string device;      // open: empty for the one that the node is configured with
-  ReservationKey own;      // register_key: the existing key
-  ReservationKey other;    // register_key: the wanted one; preempt: the victim
-  bool abort = false;      // preempt: also abort the victim's commands in flight
-  bool may_mark = false;   // preempt: all nodes know marked NVMe keys. The node runtime sets it.
+  // Each slot has its own session, and must not wait for other slots.
+  uint8_t slot = first_slot;
+  std::string device;     // open: empty for the one that the node is configured with
+  ReservationKey own;     // register_key: the existing key
+  ReservationKey other;   // register_key: the wanted one; preempt: the victim
+  bool abort = false;     // preempt: also abort the victim's commands in flight
+  bool may_mark = false;  // preempt: all nodes know marked NVMe keys. The node runtime sets it.
   uint64_t offset_bytes = 0;
   uint64_t size_bytes = 0;  // read
   std::string data;         // write: whole blocks; durable when it completes

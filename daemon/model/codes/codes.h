@@ -61,6 +61,9 @@ inline constexpr const char* unsafe_setting = "unsafe-setting";
 inline constexpr const char* watchdog_missing = "watchdog-missing";
 inline constexpr const char* watchdog_needed = "watchdog-needed";
 inline constexpr const char* watchdog_stays_armed = "watchdog-stays-armed";
+inline constexpr const char* witness_failed = "witness-failed";
+inline constexpr const char* witness_lost = "witness-lost";
+inline constexpr const char* witnesses_shared = "witnesses-shared";
 inline constexpr const char* unknown = "unknown";  // reported by a release before 0.3
 }  // namespace warning
 

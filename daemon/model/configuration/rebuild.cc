@@ -136,7 +136,8 @@ void prepare_rebuilt_database(const disk::Superblock& superblock, uint64_t key_c
                                   group::FailedSince, group::SettledGeneration})
       edit.unset(group_path(name), value);
   for (const auto name :
-       Names{cluster::Shutdown, cluster::QuorumMoveTo, cluster::QuorumReplaceBy, cluster::QuorumDevice})
+       Names{cluster::Shutdown, cluster::QuorumMoveTo, cluster::QuorumReplaceBy, cluster::QuorumDevice,
+             cluster::Witnesses, cluster::FailedWitnesses, cluster::LostWitnesses, cluster::WantedWitnesses})
     edit.unset("cluster", name);
   tree->apply(edit.done(), now, Tree::NoticeDetail::nothing);
   tree->apply(add_start_marker(*tree, superblock.log_id(), superblock), now, Tree::NoticeDetail::nothing);

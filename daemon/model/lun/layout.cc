@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <tuple>
 
 #include "base/assert.h"
 #include "base/bytes.h"
@@ -17,12 +18,13 @@ constexpr char superblock_magic[9] = "HOLDFAST";
 constexpr char disk_heartbeat_magic[9] = "HFBEACON";
 constexpr char checkpoint_magic[9] = "HFCHECKP";
 
-std::string seal(const char* magic, uint8_t kind, const std::string& payload) {
+std::string seal(const char* magic, uint8_t kind, const std::string& payload,
+                 uint32_t version = lun_format_version) {
   HOLDFAST_ASSERT(payload.size() <= block_bytes - header_bytes);
   std::string block(block_bytes, '\0');
   memcpy(block.data(), magic, 8);
   uint8_t* p = as_u8(block);
-  put_le(p + 8, lun_format_version, 2);
+  put_le(p + 8, version, 2);
   p[10] = kind;
   put_le(p + 16, payload.size(), 4);
   memcpy(p + header_bytes, payload.data(), payload.size());
@@ -35,7 +37,8 @@ tl::unexpected<Error> damaged_lun(const std::string& defect) {
               "Check the LUN with: holdfast quorum verify");
 }
 
-Result<std::string> unseal(const char* magic, const void* data, const char* what) {
+Result<std::string> unseal(const char* magic, const void* data, const char* what,
+                           uint32_t version_max = lun_format_version) {
   const auto* p = static_cast<const uint8_t*>(data);
   if (memcmp(p, magic, 8) != 0) return fail(ErrorCode::corrupt, fmt::format("no {} found", what));
   uint8_t header[header_bytes];
@@ -43,15 +46,23 @@ Result<std::string> unseal(const char* magic, const void* data, const char* what
   put_le(header + 20, 0, 4);
   if (crc32c(p + header_bytes, block_bytes - header_bytes, crc32c(header, header_bytes)) != get_le(p + 20, 4))
     return damaged_lun(fmt::format("the {} has a wrong checksum", what));
-  if (get_le(p + 8, 2) != lun_format_version)
+  if (get_le(p + 8, 2) < lun_format_version || get_le(p + 8, 2) > version_max)
     return fail(ErrorCode::version,
                 fmt::format("the {} has format version {}; this release reads {}", what, get_le(p + 8, 2),
-                            lun_format_version),
+                            version_max),
                 0, "Upgrade Holdfast on this node");
   uint64_t size = get_le(p + 16, 4);
   if (size > block_bytes - header_bytes)
     return damaged_lun(fmt::format("the {} has an invalid length", what));
   return std::string(static_cast<const char*>(data) + header_bytes, size);
+}
+
+bool is_newer_copy(const disk::Superblock& a, const disk::Superblock& b) {
+  const auto order = [](const disk::Superblock& s) {
+    return std::tuple(s.created_wall_ms(), s.ballot(), s.promised(), s.orderly_shutdown());
+  };
+  if (a.has_witnesses() || b.has_witnesses()) return order(a) > order(b);
+  return a.epoch() > b.epoch() || (a.epoch() == b.epoch() && !a.moved_to().empty());
 }
 
 }  // namespace
@@ -63,11 +74,12 @@ uint64_t log_ring_bytes(uint64_t lun_bytes) {
 }
 
 std::string encode_superblock(const disk::Superblock& superblock, int copy) {
-  return seal(superblock_magic, static_cast<uint8_t>(copy), superblock.SerializeAsString());
+  return seal(superblock_magic, static_cast<uint8_t>(copy), superblock.SerializeAsString(),
+              superblock.has_witnesses() ? witness_format_version : lun_format_version);
 }
 
 Result<disk::Superblock> decode_superblock(const void* block) {
-  auto payload = unseal(superblock_magic, block, "superblock");
+  auto payload = unseal(superblock_magic, block, "superblock", witness_format_version);
   if (!payload) return fail(payload.error());
   disk::Superblock superblock;
   if (!superblock.ParseFromString(*payload)) return damaged_lun("the superblock cannot be decoded");
@@ -90,8 +102,8 @@ HeadView decode_superblocks(const std::string& head) {
     auto superblock = decode_superblock(head.data() + copy * block_bytes);
     if (!superblock) {
       ++view.bad_copies;
-    } else if (!view.valid || superblock->epoch() > view.superblock.epoch() ||
-               (superblock->epoch() == view.superblock.epoch() && !superblock->moved_to().empty())) {
+    } else if (!view.valid || is_newer_copy(*superblock, view.superblock)) {
+      view.copy = copy;
       view.superblock = std::move(*superblock);
       view.valid = true;
     }

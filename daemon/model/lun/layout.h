@@ -17,6 +17,7 @@ namespace holdfast::core {
 
 constexpr size_t block_bytes = 4096;
 constexpr uint32_t lun_format_version = 1;
+constexpr uint32_t witness_format_version = 2;   // of a superblock with a witness set
 constexpr uint64_t superblock_offset_bytes = 0;  // two copies: blocks 0 and 1
 constexpr uint64_t disk_heartbeat_offset_bytes = 2 * block_bytes;
 constexpr uint64_t head_bytes = 3 * block_bytes;  // superblocks and disk heartbeat, read together
@@ -38,6 +39,7 @@ Result<disk::Superblock> decode_superblock(const void* block);
 struct HeadView {               // the decoded start of the LUN
   bool valid = false;           // at least one good superblock copy
   int bad_copies = 0;           // torn or corrupt copies
+  int copy = 0;                 // the number of the copy in `superblock`
   bool blank = false;           // both copies are all zero
   disk::Superblock superblock;  // the newer valid copy; in a tie, the copy with moved_to
 };

@@ -41,6 +41,9 @@ inline constexpr FlagField Shutdown{"Shutdown"};
 inline constexpr NumberField InstanceUpdates{"InstanceUpdates"};
 inline constexpr TextField QuorumReplaceBy{"QuorumReplaceBy"}, QuorumReplaceProblem{"QuorumReplaceProblem"},
     QuorumDevice{"QuorumDevice"}, QuorumMoveResult{"QuorumMoveResult"}, NextAuthority{"NextAuthority"};
+// Lists of devices. The quorum owner copies the first three from the superblock and from its sessions.
+inline constexpr ListField Witnesses{"Witnesses"}, FailedWitnesses{"FailedWitnesses"},
+    LostWitnesses{"LostWitnesses"}, WantedWitnesses{"WantedWitnesses"};
 }  // namespace cluster
 
 namespace node {

@@ -20,9 +20,9 @@ bool is_one_of(std::string_view name, Names names) {
 
 bool is_cluster_state(std::string_view name) {
   using namespace cluster;
-  return is_one_of(name,
-                   {Id, FunctionalLevel, NextNode, Structure, GenerationFloor, InstanceUpdates, Shutdown,
-                    QuorumMoveTo, QuorumMoveResult, QuorumReplaceBy, QuorumReplaceProblem, QuorumDevice});
+  return is_one_of(name, {Id, FunctionalLevel, NextNode, Structure, GenerationFloor, InstanceUpdates,
+                          Shutdown, QuorumMoveTo, QuorumMoveResult, QuorumReplaceBy, QuorumReplaceProblem,
+                          QuorumDevice, Witnesses, FailedWitnesses, LostWitnesses, WantedWitnesses});
 }
 
 // The commands `backup create` and `cluster authority` write the node values that are not listed here.

@@ -13,7 +13,9 @@ class QuorumDisks {
   // The quorum device must be valid for make_quorum_lun().
   // `report` is called on other threads, and not after the destructor.
   QuorumDisks(const NodeConfig& config, const std::function<void(core::Event)>& report);
-  void execute(const core::LunOp& op) { (op.successor ? successor_ : current_).execute(op); }
+  void execute(const core::LunOp& op) {
+    (op.slot == core::successor_slot ? successor_ : current_).execute(op);
+  }
 
  private:
   const std::shared_ptr<scsi::PathBoard> paths_ = std::make_shared<scsi::PathBoard>();
