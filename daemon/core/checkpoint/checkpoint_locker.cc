@@ -3,6 +3,7 @@
 
 #include "base/crc32c.h"
 #include "core/checkpoint/checkpoint_manager.h"
+#include "core/log/majority_log.h"
 #include "model/lun/layout.h"
 #include "model/properties/fields.h"
 
@@ -66,7 +67,13 @@ void CheckpointManager::forget(uint64_t token) {
 }
 
 void CheckpointManager::write_on(std::shared_ptr<Writing> writing) {
-  lane_.push([this, writing] { return write_job(writing); });
+  MajorityLog* witnesses = host_.majority_log();
+  if (witnesses == nullptr) return lane_.push([this, writing] { return write_job(writing); });
+  // During a recovery, a pending update may already name the space. The owner sends the capture again.
+  if (!host_.ready()) return forget(writing->put.token());
+  witnesses->write_file(writing->offset_bytes, writing->put.data(), [this, writing](const Status& written) {
+    written ? name(*writing) : forget(writing->put.token());
+  });
 }
 
 Task<void> CheckpointManager::write_job(std::shared_ptr<Writing> writing) {

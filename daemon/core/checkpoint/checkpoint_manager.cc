@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "base/text/shell_word.h"
 #include "base/text/utf8.h"
+#include "core/log/majority_log.h"
 #include "model/lun/layout.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
@@ -341,7 +342,17 @@ void CheckpointManager::on_time(Instant now) {
 // --- reading: any node ---
 
 void CheckpointManager::read_on(std::shared_ptr<Reading> reading) {
-  lane_.push([this, reading] { return read_job(reading); });
+  MajorityLog* witnesses = host_.majority_log();
+  if (witnesses == nullptr) return lane_.push([this, reading] { return read_job(reading); });
+  witnesses->read_file(
+      {reading->version.place, reading->version.crc}, [this, reading](Result<std::string> data) {
+        const std::string problem =
+            data ? "" : fmt::format("version {}: {}", reading->version.number, data.error().text());
+        if (!data && data.error().code == ErrorCode::corrupt && !reading->done)
+          return on_damaged(*reading, problem);
+        if (data) reading->data = std::move(*data);
+        read_done(*reading, problem);
+      });
 }
 
 void CheckpointManager::read(const std::string& resource, uint64_t version,

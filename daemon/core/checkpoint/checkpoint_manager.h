@@ -22,6 +22,8 @@
 
 namespace holdfast::core {
 
+class MajorityLog;
+
 class CheckpointHost {
  public:
   virtual ~CheckpointHost() = default;
@@ -33,6 +35,8 @@ class CheckpointHost {
   virtual uint64_t wall_time_ms() const = 0;
   virtual bool may_write_lun() const = 0;
   virtual Extent file_region() const = 0;  // The region on the quorum LUN.
+  // Returns null unless the files are on a witness set.
+  virtual MajorityLog* majority_log() { return nullptr; }
   virtual void propose(const Transaction& transaction, std::string cause,
                        std::function<void(const Status&)> done) = 0;
   virtual void event(std::string kind, std::string object, std::string old_value, std::string new_value,

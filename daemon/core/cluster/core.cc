@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/version.h"
+#include "base/witness_name.h"
 #include "model/fencing/resets.h"
 #include "model/lun/lineage.h"
 #include "model/properties/fields.h"
@@ -25,16 +26,19 @@ Core::Core(CoreConfig config)
           },
           uint64_t{1} << 63),
       quorum_({config_.cluster_id, tag_, config_.self, config_.incarnation, [this] { return logged(); },
-               [this] { return membership_.expected_lun(now_); }},
+               [this] { return membership_.expected_lun(now_); },
+               WitnessPool::Locations{config_.quorum_device, config_.witnesses,
+                                      [this](LunOp op) { out_.lun.push_back(std::move(op)); }}},
               lane_, *this),
-      log_(lane_, [this] { return quorum_.may_write() && !leaving(); }),
+      log_(lane_, [this] { return quorum_.may_write() && !quorum_.has_witnesses() && !leaving(); }),
       membership_(config_.self, config_.incarnation, config_.node_name, {}, quorum_, *this),
       updates_(config_.self, config_.incarnation, log_, *this),
+      majority_log_(quorum_.witnesses(), updates_, [this] { return !leaving(); }),
       failover_(*this),
       confirmation_(*this),
       checkpoints_(*this, lane_, config_.incarnation),
-      replacement_({*this, lane_, successor_, quorum_, updates_, checkpoints_}, config_.cluster_id,
-                   config_.quorum_device),
+      replacement_({*this, lane_, successor_, quorum_, updates_, checkpoints_}, config_.quorum_device),
+      witness_change_({*this, lane_, successor_, quorum_, majority_log_, membership_}),
       lease_enforcement_(membership_),
       maintenance_(*this, membership_, lease_enforcement_),
       connectivity_(*this, membership_, config_.networks),
@@ -83,6 +87,8 @@ void Core::run_timers() {
   lane_.on_time(now_);
   successor_.on_time(now_);
   quorum_.on_time(now_);
+  if (auto devices = quorum_.witnesses().take_devices()) out_.witnesses = std::move(devices);
+  majority_log_.on_time();
   membership_.on_time(now_);
   updates_.on_time(now_);
   if (!leaving()) {
@@ -97,6 +103,7 @@ void Core::run_timers() {
     confirmation_.on_time(now_);
     checkpoints_.on_time(now_);
     replacement_.on_time(now_);
+    witness_change_.on_time(now_);
   }
   if (failover_.monitors() != monitors_wanted_) out_.monitors = monitors_wanted_ = failover_.monitors();
   if (tree_changed_) {
@@ -251,8 +258,9 @@ void Core::handle(const NetworkChanged& e) {
   event("NETWORK_STATE", name, "", e.up ? "up" : "down", e.up ? "carrier returned" : "carrier lost");
 }
 void Core::handle(LunCompleted& e) {
-  LunQueue& lane = successor_.awaits(e.result) ? successor_ : lane_;
-  lane.on_result(std::move(e.result), now_);
+  LunQueue* queue = quorum_.witnesses().queue_of(e.result);
+  if (queue == nullptr) queue = successor_.awaits(e.result) ? &successor_ : &lane_;
+  queue->on_result(std::move(e.result), now_);
 }
 
 void Core::handle(const MonitorStarted& e) {
@@ -540,6 +548,20 @@ void Core::on_must_leave(const std::string& reason) {
   failover_.on_lost_membership(now_);
 }
 
+// W6. The witness of this node may stop right after holdfastd, and the last member may still need it.
+bool Core::awaits_shutdown_mark() const {
+  const auto& seen = quorum_.observation();
+  if (!seen || seen->head.superblock.orderly_shutdown() || !quorum_.reaches() || members().size() < 2)
+    return false;
+  for (const NodeId id : members())
+    if (!tree().get(node_path(id), node::Stopping)) return false;
+  const auto is_local = [&](const std::string& device) {
+    return node_of_witness(device) == config_.node_name;
+  };
+  return quorum_.has_witnesses() ? std::ranges::any_of(tree().get("cluster", cluster::Witnesses), is_local)
+                                 : is_local(config_.quorum_device);
+}
+
 void Core::continue_leaving() {
   auto* leaving = std::get_if<Leaving>(&life_);
   if (leaving == nullptr) return;
@@ -554,6 +576,7 @@ void Core::continue_leaving() {
   }
   if (leaving->quorum != Quorum::resigned && !late) return;
   if (membership_.phase() != Phase::leaving) membership_.leave(leaving->reason, now_);
+  if (leaving->was_asked && !leaving->hands_over && !late && awaits_shutdown_mark()) return;
   if (ended) membership_.resources_ended(now_);
   out_.incarnation_ended = IncarnationEnded{leaving->reason, leaving->was_asked, leaving->wants_reset,
                                             membership_.stood_still(), leaving->hands_over};

@@ -21,6 +21,7 @@
 #include "core/cluster/node_life.h"
 #include "core/cluster/output.h"
 #include "core/cluster/quorum_replacement.h"
+#include "core/cluster/witness_change.h"
 #include "core/commands/confirmation.h"
 #include "core/connectivity/connectivity.h"
 #include "core/failover/failover_manager.h"
@@ -41,6 +42,7 @@ struct CoreConfig {
   std::map<NodeId, std::string> peers;
   std::vector<std::pair<std::string, std::string>> networks;  // name, local address
   std::string quorum_kind, quorum_device;
+  std::vector<std::string> witnesses;               // Further devices to look at.
   std::shared_ptr<const disk::Checkpoint> archive;  // The replica of an earlier incarnation, or null.
   Protection protection;
   bool has_watchdog = false;  // True if a watchdog resets the machine after a failed stop.
@@ -128,6 +130,7 @@ class Core : private QuorumEvents,
   void begin_stopping(const std::string& reason);
   // Returns the new state.
   Leaving& begin_leaving(const std::string& reason, bool hands_over = false);
+  bool awaits_shutdown_mark() const;
   void continue_leaving();
   void leave_evicted();
   void leave_for_reset();
@@ -141,6 +144,7 @@ class Core : private QuorumEvents,
   Instant deadline() const;
 
   // core_status.cc
+  void fill_witnesses(api::QuorumStatus* status) const;
   bool in_view() const;         // Also true during a regroup.
   bool reads_database() const;  // True in the first view, until the database is loaded.
 
@@ -220,6 +224,7 @@ class Core : private QuorumEvents,
   bool may_write_lun() const override {
     return quorum_.may_write() && !leaving() && !replacement_.holds_files();
   }
+  MajorityLog* majority_log() override { return quorum_.has_witnesses() ? &majority_log_ : nullptr; }
   Extent file_region() const override;
   void send_to_locker(const wire::CheckpointPut& put) override;
   void order_files(FileOrder order) override { out_.files.push_back(std::move(order)); }
@@ -239,10 +244,12 @@ class Core : private QuorumEvents,
   LogManager log_;
   Membership membership_;
   UpdateManager updates_;
+  MajorityLog majority_log_;
   FailoverManager failover_;
   Confirmation confirmation_;
   CheckpointManager checkpoints_;
   QuorumReplacement replacement_;
+  WitnessChange witness_change_;
   LeaseEnforcement lease_enforcement_;
   Maintenance maintenance_;
   Connectivity connectivity_;

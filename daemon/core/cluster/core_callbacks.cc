@@ -78,6 +78,8 @@ void Core::on_view_installed(const View& previous, const View& now, NodeSet remo
   confirmation_.reset();
   checkpoints_.on_view();
   replacement_.on_view();
+  witness_change_.on_view();
+  if (quorum_.has_witnesses()) updates_.use_log(majority_log_);
   const auto& seen = quorum_.observation();
   disk::Superblock superblock = seen ? seen->head.superblock : disk::Superblock{};
   updates_.set_logged_mark(quorum_.logged_mark());
@@ -137,6 +139,7 @@ void Core::on_committed_update(wire::Update update, std::vector<ChangeNotice> no
       checkpoints_.look_again();
   }
   if (cluster) obey_timing();
+  if (cluster) witness_change_.look_again();
   if (nodes) {
     out_.nodes_changed = roster_due_ = true;
     maintenance_.look_again();
@@ -311,7 +314,8 @@ void Core::order(monitor::Order order) {
 
 Extent Core::file_region() const {
   const auto& seen = quorum_.observation();
-  return seen ? core::file_region(seen->head.superblock, lane_.lun_bytes) : Extent{};
+  const uint64_t bytes = quorum_.has_witnesses() ? quorum_.witnesses().smallest_bytes() : lane_.lun_bytes;
+  return seen ? core::file_region(seen->head.superblock, bytes) : Extent{};
 }
 
 void Core::send_to_locker(const wire::CheckpointPut& put) {

@@ -76,6 +76,30 @@ void Core::fill_part(api::Status* s) const {
   s->set_epoch(m.view().epoch.value);
 }
 
+void Core::fill_witnesses(api::QuorumStatus* status) const {
+  const WitnessPool& pool = quorum_.witnesses();
+  const auto witnesses = all_witnesses(pool.newest().witnesses());
+  if (!witnesses.empty()) status->set_device(witnesses.front().device());
+  if (!quorum_.reaches() && quorum_.mismatch().empty()) status->set_reason(pool.problems());
+  const NodeId owner = takes_part() ? membership_.view().owner : config_.self;
+  for (const auto& witness : witnesses) {
+    auto& shown = *status->add_witnesses();
+    shown.set_device(witness.device());
+    shown.set_reason(pool.problem_of(witness));
+    for (const NodeId id : takes_part() ? members() : NodeSet::of(config_.self))
+      if (!membership_.reaches_witness(id, witness.id())) shown.add_unreachable_from(node_name(id));
+    const auto is_listed = [&](ListField list) {
+      return is_in(witness.device(), tree().get("cluster", list));
+    };
+    if (is_listed(cluster::LostWitnesses) || (owner == config_.self && pool.is_lost(witness)))
+      shown.set_state("lost");
+    else if (!membership_.reaches_witness(owner, witness.id()))
+      shown.set_state("unreachable");
+    else
+      shown.set_state(is_listed(cluster::FailedWitnesses) ? "behind" : "current");
+  }
+}
+
 void Core::fill_runtime(api::Status* s) const {
   const auto& m = membership_;
   s->set_software(version_text());
@@ -148,13 +172,14 @@ void Core::fill_runtime(api::Status* s) const {
     q->set_state(quorum_.degraded() ? "degraded" : "held");
     q->set_reason(quorum_.degraded() ? quorum_.degraded_reason() : "");
     q->set_key(quorum_.key().value);
-    q->set_log_used_bytes(log_.used_bytes());
-    q->set_log_size_bytes(log_.ring_bytes());
+    q->set_log_used_bytes(updates_.log().used_bytes());
+    q->set_log_size_bytes(updates_.log().ring_bytes());
     for (auto key : quorum_.registered()) q->add_registered_keys(to_string(key));
   } else {
     q->set_state(quorum_.reaches() ? "observed" : "unreachable");
     if (!quorum_.reaches()) q->set_reason(quorum_.mismatch().empty() ? lane_.last_error : quorum_.mismatch());
   }
+  if (quorum_.has_witnesses()) fill_witnesses(q);
   size_t broken = 0;
   for (const auto& path : quorum_paths_) {
     auto* p = q->add_paths();
@@ -177,9 +202,11 @@ void Core::fill_runtime(api::Status* s) const {
     for (const NodeId id : m.view().set())
       if (!m.reaches_lun(id))
         warn(s, warning::quorum_unreachable, {.node = node_name(id)},
-             fmt::format("node '{}' cannot reach the current quorum LUN. Check it with: holdfast --node {} "
+             fmt::format("node '{}' cannot reach {}. Check it with: holdfast --node {} "
                          "quorum status",
-                         node_name(id), node_name(id)));
+                         node_name(id),
+                         quorum_.has_witnesses() ? "a majority of the witnesses" : "the current quorum LUN",
+                         node_name(id)));
   for (const NodeId id : m.diverged())
     warn(s, warning::replica_diverged, {.node = node_name(id)},
          fmt::format(
@@ -188,8 +215,10 @@ void Core::fill_runtime(api::Status* s) const {
              node_name(id)));
   if (quorum_.degraded() || !lun_lost_at_.is_never())
     warn(s, warning::quorum_degraded, {},
-         with_reason("the quorum LUN does not answer", q->reason()) +
-             ". Changes and failovers wait. Check the LUN with: holdfast quorum status");
+         with_reason(quorum_.has_witnesses() ? "no majority of the witnesses answers"
+                                             : "the quorum LUN does not answer",
+                     q->reason()) +
+             ". Changes and failovers wait. Check the quorum with: holdfast quorum status");
   for (const auto& [name, value] : std::initializer_list<std::pair<const char*, uint64_t>>{
            {"updates-ordered", updates_.ordered_total()},
            {"regroup-cause-last", static_cast<uint64_t>(m.last_cause())}}) {

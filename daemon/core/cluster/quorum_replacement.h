@@ -13,6 +13,7 @@
 #include <string>
 
 #include "core/checkpoint/checkpoint_manager.h"
+#include "core/cluster/new_quorum_device.h"
 #include "core/failover/placement/failover_host.h"
 #include "core/quorum/quorum_manager.h"
 #include "core/update/update_manager.h"
@@ -30,8 +31,8 @@ class QuorumReplacement {
     CheckpointManager& checkpoints;
   };
   // `configured` is the device name in holdfast.toml.
-  QuorumReplacement(Parts parts, std::string cluster_id, std::string configured)
-      : parts_(parts), cluster_id_(std::move(cluster_id)), configured_(std::move(configured)) {}
+  QuorumReplacement(Parts parts, std::string configured)
+      : parts_(parts), device_(parts.successor), configured_(std::move(configured)) {}
 
   void on_time(Instant now);
   void on_view() { ++life_; }  // Cancels the job in progress.
@@ -42,20 +43,15 @@ class QuorumReplacement {
  private:
   Task<void> job(std::string device, uint64_t life);
   Task<Status> replace(std::string device, uint64_t life);
-  Task<Status> look(const disk::Superblock& now);
-  Task<Status> take(ReservationKey own);
   Task<Status> copy_files(uint64_t life);
   Task<Status> settle(uint64_t life);
-  Task<Status> write(uint64_t offset_bytes, std::string data);
-  Task<Status> write_superblock(const disk::Superblock& superblock);
-  Task<Result<ReservationKey>> holder();
-  Task<Status> simple(LunOp::Kind kind, ReservationKey own = {}, ReservationKey other = {});
   const std::string& present_device() const;
   Status still_due(uint64_t life) const;
   void finish(const std::string& device, const std::string& problem);
 
   Parts parts_;
-  std::string cluster_id_, configured_;
+  NewQuorumDevice device_;
+  std::string configured_;
   uint64_t life_ = 1;
   bool running_ = false, holds_files_ = false, proposing_ = false;
   std::map<uint64_t, uint32_t> copied_;  // The checksums of the copied files, by offset.

@@ -1,12 +1,10 @@
 #include <algorithm>
 #include <iterator>
 
-#include "base/disk_identity.h"
 #include "core/commands/planner.h"
 #include "model/fencing/fence_device.h"
 #include "model/properties/fields.h"
 #include "model/properties/timing.h"
-#include "model/state/disks.h"
 
 namespace holdfast::core {
 
@@ -106,57 +104,6 @@ Status Planner::cluster_confirm() {
                   "The change was already confirmed or undone. Check with: holdfast log");
   rely_on("unconfirmed", unconfirmed::Until);
   edit_.remove("unconfirmed");
-  return {};
-}
-
-Status Planner::quorum_move() {
-  RETURN_IF_ERROR(only_properties({}));
-  HOLDFAST_TRY(NodeRecord node, need_node(command_.target()));
-  if (!context_.members.contains(node.id))
-    return refuse(ErrorCode::busy, "the node is down", "Choose a node that is up");
-  if (tree_.get(node.key, node::Stopping))
-    return refuse(ErrorCode::busy, "the node is leaving the cluster", "Choose another node");
-  uint64_t under_way = tree_.get("cluster", cluster::QuorumMoveTo);
-  if (under_way && under_way != node.id.value && !command_.force())
-    return refuse(ErrorCode::busy,
-                  fmt::format("the quorum is being moved to '{}'", node_name(tree_, NodeId{under_way})),
-                  "Wait for that move, or add --force");
-  edit_.require_key(node.key);
-  rely_on("cluster", cluster::QuorumMoveTo);
-  put("cluster", cluster::QuorumMoveTo, node.id.value);
-  drop("cluster", cluster::QuorumMoveResult);
-  wait_for(Wait::Kind::quorum_moved, {}, node.id);
-  return {};
-}
-
-Status Planner::quorum_replace() {
-  RETURN_IF_ERROR(only_properties({}));
-  const std::string& device = command_.target();
-  if (!device.starts_with("iscsi://") && !device.starts_with("/dev/"))
-    return refuse(ErrorCode::invalid_argument,
-                  fmt::format("'{}' does not identify the same LUN on every node", shown_device(device)),
-                  "Use iscsi://ADDRESS:PORT/TARGET/LUN or /dev/disk/by-id/…");
-  if (device.starts_with("iscsi://") && device.find('@') != std::string::npos)
-    return refuse(ErrorCode::invalid_argument, "the URL contains a secret, which all users could then read",
-                  "Omit the login. Each node keeps the login of its current quorum device");
-  if (auto unused = check_not_a_data_disk(tree_, device, {}); !unused) return refuse(unused.error());
-  constexpr uint64_t level_of_portals = 3;
-  if (each_portal(device).size() > 1 && tree_.get("cluster", cluster::FunctionalLevel) < level_of_portals)
-    return refuse(ErrorCode::unsupported, "an earlier release supports only one portal",
-                  "Upgrade all nodes, then run: holdfast cluster upgrade");
-  constexpr uint64_t level_of_nvme = 4;
-  if (device.find("/nvme") != std::string::npos && !is_lun_url(device) &&
-      tree_.get("cluster", cluster::FunctionalLevel) < level_of_nvme)
-    return refuse(ErrorCode::unsupported, "an earlier release does not support NVMe",
-                  "Upgrade all nodes, then run: holdfast cluster upgrade");
-  const std::string under_way = tree_.get("cluster", cluster::QuorumReplaceBy);
-  if (!under_way.empty() && under_way != device)
-    return refuse(ErrorCode::busy, fmt::format("the quorum is being moved to device '{}'", under_way),
-                  "Wait until that move has finished");
-  rely_on("cluster", cluster::QuorumReplaceBy);
-  put("cluster", cluster::QuorumReplaceBy, device);
-  drop("cluster", cluster::QuorumReplaceProblem);
-  wait_for(Wait::Kind::quorum_replaced, {});
   return {};
 }
 

@@ -39,6 +39,7 @@ Result<CommandPlan> Planner::plan() {
       {C::CLUSTER_CONFIRM, &Planner::cluster_confirm},
       {C::QUORUM_MOVE, &Planner::quorum_move},
       {C::QUORUM_REPLACE, &Planner::quorum_replace},
+      {C::QUORUM_SET, &Planner::quorum_set},
       {C::NODE_ADD, &Planner::node_add},
       {C::NODE_PAUSE, &Planner::node_pause},
       {C::NODE_RESUME, &Planner::node_resume},
@@ -102,6 +103,8 @@ std::string Planner::describe() const {
       return "confirm the last change";
     case C::QUORUM_MOVE:
       return "move the quorum" + target;
+    case C::QUORUM_SET:
+      return "change the witnesses";
     case C::QUORUM_REPLACE:
       return fmt::format("move the quorum to device '{}'", command_.target());
     case C::NODE_ADD:

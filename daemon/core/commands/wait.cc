@@ -361,6 +361,8 @@ WaitResult judge_object(const Tree& tree, NodeSet members, const Wait& wait) {
     case Wait::Kind::quorum_replaced: {
       if (tree.find_value("cluster", cluster::QuorumReplaceBy))
         return pending("the new LUN is being prepared");
+      if (tree.find_value("cluster", cluster::WantedWitnesses))
+        return pending("the witnesses are being changed");
       std::string why = tree.get("cluster", cluster::QuorumReplaceProblem);
       return why.empty() ? reached() : failed(why);
     }

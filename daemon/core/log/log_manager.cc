@@ -57,6 +57,8 @@ Task<void> LogManager::recover_job(disk::Superblock superblock, RecoverOptions o
   Headers headers;
   out.status = co_await read_headers(&headers);
   slot_lost_ = !headers[0] || !headers[1];
+  for (const auto& header : headers)
+    if (header) generation_ = std::max(generation_, header->generation);
   if (out.status) out.status = co_await read_checkpoint(headers, &out);
   if (out.status) out.status = co_await replay(&out);
   bool damaged = !out.status && out.status.error().code == ErrorCode::corrupt;
@@ -109,6 +111,8 @@ Task<Status> LogManager::read_checkpoint(const Headers& headers, RecoveredLog* o
       continue;
     }
     out->checkpoint = std::move(*checkpoint);
+    out->committed = out->checkpoint.sequence();
+    out->updates.assign(out->checkpoint.pending().begin(), out->checkpoint.pending().end());
     newest_slot_ = slot;
     generation_ = std::max(out->checkpoint.generation(), headers[first]->generation);
     checkpoint_bytes_ = round_up_block(headers[slot]->payload_bytes);
@@ -128,7 +132,7 @@ Task<Status> LogManager::read_checkpoint(const Headers& headers, RecoveredLog* o
 Task<Result<bool>> LogManager::ends_here(const RecoveredLog& log, const RecoverOptions& options) {
   const uint64_t known = std::max(cursor_.previous.sequence, log.checkpoint.sequence());
   if (known < options.logged) co_return false;
-  if (options.archive && options.archive->sequence() > known &&
+  if (!options.may_be_behind && options.archive && options.archive->sequence() > known &&
       options.archive->last_epoch() >= cursor_.previous.epoch)
     co_return false;
   // The next record is within one maximal write, or at the start of the ring.
@@ -210,6 +214,8 @@ Task<Status> LogManager::replay(RecoveredLog* out) {
     size_t needed = 0;
     auto record = decode_record(buffer.data() + (cursor_.position_bytes - buffer_at), have, cursor_, &needed);
     if (record) {
+      // A round begins only after the previous round has committed.
+      if (!record->batch.epoch_start()) out->committed = cursor_.previous.sequence;
       for (auto& update : *record->batch.mutable_updates()) out->updates.push_back(std::move(update));
       cursor_.position_bytes += record->size_bytes;
       cursor_.previous = record->id;
@@ -252,6 +258,14 @@ Task<Status> LogManager::replay(RecoveredLog* out) {
 void LogManager::begin_new_log(uint64_t epoch, uint64_t sequence) {
   // No record of an older epoch names this predecessor, so none can follow it.
   cursor_.previous = RecordId{epoch, sequence, 0};
+}
+
+void LogManager::restart_after(RecordId last, uint64_t epoch) {
+  // A record adds an update or an epoch, and is smaller than the ring. This position is therefore beyond all
+  // earlier records of the epoch, which would otherwise look like the rest of a damaged log.
+  cursor_.position_bytes = tail_bytes_ = ring_bytes_ * (epoch + last.sequence + 1);
+  cursor_.previous = last;
+  ready_ = true;
 }
 
 void LogManager::append(uint64_t epoch, SerializedBatch batch, std::function<void(const Status&)> done) {
@@ -319,6 +333,7 @@ void LogManager::checkpoint(disk::Checkpoint checkpoint, std::function<void(cons
   checkpoint.set_generation(generation_ + 1);
   std::string bytes = encode_checkpoint(checkpoint, more);
   checkpoint.clear_tree();
+  checkpoint.clear_pending();
   lane_.push([this, checkpoint, bytes = std::move(bytes), life = life_, done = std::move(done)]() mutable {
     return checkpoint_job(checkpoint, std::move(bytes), life, done);
   });

@@ -12,6 +12,7 @@
 #include <optional>
 #include <vector>
 
+#include "core/log/update_log.h"
 #include "core/quorum/lun_queue.h"
 #include "model/lun/layout.h"
 #include "model/lun/record.h"
@@ -19,68 +20,42 @@
 
 namespace holdfast::core {
 
-struct RecoveredLog {
-  Status status;                      // An I/O error, or corrupt without a usable checkpoint.
-  disk::Checkpoint checkpoint;        // Includes the tree.
-  std::vector<wire::Update> updates;  // after the checkpoint, in order
-  std::string remark;                 // Describes any damage that was found.
-  bool renew = false;                 // The log is damaged, and must restart with a checkpoint.
-};
-
-struct RecoverOptions {
-  // Set if the node has no other source, so that damage must not be mistaken for the end of the log.
-  bool thorough = false;
-  std::shared_ptr<const disk::Checkpoint> archive;  // The replica, or null.
-  uint64_t logged = 0;                              // The log is known to reach this update.
-};
-
 // The maximum size of one read.
 constexpr uint64_t log_read_bytes_max = 256 * 1024;
 
-class LogManager {
+class LogManager final : public UpdateLog {
  public:
   // `may_write` is checked before every write, because the node can lose the quorum while a job is queued.
   explicit LogManager(
       LunQueue& lane, std::function<bool()> may_write = [] { return true; })
       : lane_(lane), may_write_(std::move(may_write)) {}
 
-  // Reads the newest good checkpoint and every record after it; afterwards appends go behind the last one.
-  // `superblock` gives the layout. `done` is called once, also on failure.
   void recover(const disk::Superblock& superblock, RecoverOptions options,
-               std::function<void(RecoveredLog)> done);
-  // Appends updates for view `epoch`. They are durable when `done` gets ok. After an error, the outcome is
-  // unknown (R2).
-  void append(uint64_t epoch, SerializedBatch batch, std::function<void(const Status&)> done);
-  // Stores a checkpoint of the tree after everything that was appended and completed so far. Call only when
-  // idle(). `more`: as for encode_checkpoint().
-  void checkpoint(disk::Checkpoint checkpoint, std::function<void(const Status&)> done,
-                  std::string_view more = {});
-  // Restarts the log after update `sequence`, in the new `epoch`. Use it when the log is full or disagrees
-  // with the committed history. The log must be ready() and idle(), and a checkpoint of exactly that update
-  // must precede the next append.
-  void begin_new_log(uint64_t epoch, uint64_t sequence);
-  // Discards queued work and pending completions after a view change.
-  void reset();
+               std::function<void(RecoveredLog)> done) override;
+  void append(uint64_t epoch, SerializedBatch batch, Done done) override;
+  void checkpoint(disk::Checkpoint checkpoint, Done done, std::string_view more = {}) override;
+  void begin_new_log(uint64_t epoch, uint64_t sequence) override;
+  // Like begin_new_log(), for a witness. Its log may be damaged, and may already have records of `epoch`.
+  void restart_after(RecordId last, uint64_t epoch);
+  void reset() override;
 
-  bool ready() const { return ready_; }
-  bool idle() const { return !writing_ && waiting_.empty(); }
-  uint64_t used_bytes() const { return cursor_.position_bytes - tail_bytes_; }
-  uint64_t ring_bytes() const { return ring_bytes_; }
-  // Returns true if `bytes` in at most `records` records certainly fit. Records are padded to blocks, and one
-  // may skip the end of the ring.
-  bool fits(uint64_t bytes, uint64_t records) const {
+  uint64_t last_sequence() const override { return cursor_.previous.sequence; }
+  bool ready() const override { return ready_; }
+  bool idle() const override { return !writing_ && waiting_.empty(); }
+  uint64_t used_bytes() const override { return cursor_.position_bytes - tail_bytes_; }
+  uint64_t ring_bytes() const override { return ring_bytes_; }
+  // Records are padded to blocks, and one may skip the end of the ring.
+  bool fits(uint64_t bytes, uint64_t records) const override {
     return used_bytes() + 2 * (bytes + records * block_bytes) <= ring_bytes_;
   }
   // The next quorum owner must read the whole log before updates resume. The log is therefore kept to about
   // one read, but long enough that checkpoints are not most of the writes.
-  bool wants_checkpoint() const {
+  bool wants_checkpoint() const override {
     const uint64_t due_bytes = std::max(log_read_bytes_max, 4 * checkpoint_bytes_);
     const bool old = used_bytes() > 0 && lane_.now() - checkpoint_at_ >= log_checkpoint_max;
     return ready_ && !checkpointing_ &&
            (slot_lost_ || old || used_bytes() > std::min(due_bytes, ring_bytes_ / 2));
   }
-  // True if the checkpoint can no longer wait for a pause between updates.
-  bool filling() const { return wants_checkpoint() && used_bytes() > ring_bytes_ / 4 * 3; }
   const LogCursor& cursor() const { return cursor_; }
 
  private:

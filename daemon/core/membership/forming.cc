@@ -13,6 +13,7 @@ namespace holdfast::core {
 // superblock changes and our arbitration fails.
 bool Membership::is_outside(NodeId id, const PeerInfo& peer, const disk::Superblock& superblock) {
   if (peer.disk_epoch != superblock.epoch()) return false;
+  if (peer.disk_ballot != superblock.ballot()) return false;
   return std::none_of(superblock.members().begin(), superblock.members().end(), [&](const auto& m) {
     return m.node() == id.value && m.incarnation() == peer.incarnation.value;
   });
@@ -58,7 +59,9 @@ bool Membership::forms_first(NodeId id, const PeerInfo& peer) const {
   // An earlier release reports any device that answers as reachable.
   if (peer.quorum_created_ms == 0 && peer.disk_epoch != superblock.epoch()) return false;
   const auto lead = [&](const wire::ReplicaState& replica) {
-    const bool newer = replica.sequence() > quorum_.logged_mark() && replica.epoch() >= superblock.epoch();
+    // Nodes may read different witnesses, but must agree on the order.
+    const bool newer = superblock.has_witnesses() ||
+                       (replica.sequence() > quorum_.logged_mark() && replica.epoch() >= superblock.epoch());
     return newer && !predates_rebuild(replica, superblock) ? replica.sequence() : 0;
   };
   return lead(peer.replica) == lead(replica_) ? id < self_ : lead(peer.replica) > lead(replica_);
@@ -108,6 +111,9 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
     return fmt::format("{}. Check [quorum] in holdfast.toml, or see " HOLDFAST_DOC_DIR
                        "/troubleshooting/start-by-force.md",
                        quorum_.mismatch());
+  if (quorum_.has_witnesses() && !quorum_.reaches())
+    return fmt::format("no member answers, and this node reaches no majority of the witnesses ({})",
+                       quorum_.witnesses().problems());
   if (!seen || !quorum_.reaches()) return "no member answers, and the quorum LUN is not reachable";
   if (now - seen->read_at > head_fresh_max) return "no member answers; reading the quorum LUN";
   if (!seen->head.valid) return "the quorum LUN holds no valid superblock";

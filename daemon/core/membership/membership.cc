@@ -120,6 +120,8 @@ bool Membership::note_peer(PeerInfo& peer, Incarnation incarnation, int network,
   peer.resources_ended = peer.resources_ended || hb.resources_ended();
   peer.heard = NodeSet(hb.heard());
   peer.disk_epoch = hb.disk_epoch();
+  peer.disk_ballot = hb.disk_ballot();
+  peer.witnesses.assign(hb.witnesses().begin(), hb.witnesses().end());
   peer.quorum_created_ms = hb.quorum_created_ms();
   if (hb.has_replica()) peer.replica = hb.replica();
   peer.diverged = NodeSet(hb.diverged());
@@ -355,6 +357,9 @@ wire::Heartbeat Membership::make_heartbeat(Instant now) const {
   if (phase_ == Phase::member || phase_ == Phase::regroup)
     hb.set_guard_left_ms(static_cast<uint32_t>(std::max<int64_t>((guard_until() - now).ms() + 1, 0)));
   if (auto& o = quorum_.observation()) hb.set_disk_epoch(o->head.superblock.epoch());
+  hb.set_disk_ballot(quorum_.witnesses().newest().ballot());
+  for (const Witness& witness : quorum_.witnesses().slots())
+    if (witness.answers && witness.id != 0) hb.add_witnesses(witness.id);
   NodeSet heard = NodeSet::of(self_);
   for (const auto& [id, peer] : peers_)
     if (heard_recently(id, now) && peer.phase != Phase::leaving) heard.add(id);
@@ -446,6 +451,7 @@ void Membership::install(const View& view, Instant now) {
   // A failure uses up most of each lease, and a join would stop the echoes again before the renewal.
   if (!removed.empty()) join_blocked_until_ = std::max(join_blocked_until_, now + echo_age_max(timing_));
   view_ = view;
+  installed_at_ = now;
   highest_promise_ = std::max(highest_promise_, view.epoch.value);
   regroup_.reset();
   leave_at_ = {};
@@ -506,6 +512,9 @@ void Membership::tick_member(Instant now) {
       enter_regroup(RegroupCause::quorum_rekey, quorum_.degraded_reason(), now);
       return;
     }
+    // A regroup stops the echoes, so the members must renew their leases between the steps of a change.
+    if (quorum_.wants_new_set() && !quorum_.degraded() && now - installed_at_ > echo_age_max(timing_))
+      return enter_regroup(RegroupCause::configuration, "the witness set changes", now);
     // Another node may form after a longer silence on the disk, if it was a non-member for just as long.
     if (quorum_.holding() && now - std::max(quorum_.proven_at(), whole_at_) > timing_.quorum_stall_max) {
       must_leave(fmt::format("no disk heartbeat reached the quorum LUN for {} ms, and a missing node could "
@@ -592,6 +601,13 @@ bool Membership::reaches_lun(NodeId member) const {
   if (member == self_) return quorum_.reaches();
   const auto peer = peers_.find(member);
   return peer != peers_.end() && peer->second.reaches_lun;
+}
+
+bool Membership::reaches_witness(NodeId member, uint64_t id) const {
+  if (const Witness* own = quorum_.witnesses().find(id); member == self_)
+    return own != nullptr && own->answers;
+  const auto peer = peers_.find(member);
+  return peer != peers_.end() && is_in(id, peer->second.witnesses);
 }
 
 bool Membership::moves_quorum() const {

@@ -89,7 +89,8 @@ struct PeerInfo {
   uint64_t echo_ns = 0;  // our newest send time that it echoed in our epoch
   uint64_t echo_epoch = 0;
   NodeSet heard;
-  uint64_t disk_epoch = 0;
+  uint64_t disk_epoch = 0, disk_ballot = 0;
+  std::vector<uint64_t> witnesses;  // The ids of those that it reaches.
   uint64_t quorum_created_ms = 0;
   wire::ReplicaState replica;
   NodeSet diverged;
@@ -132,6 +133,7 @@ class Membership {
   bool moves_quorum() const;
   void move_quorum(NodeId to, Instant now);
   bool reaches_lun(NodeId member) const;  // From its last heartbeat.
+  bool reaches_witness(NodeId member, uint64_t id) const;
   // Announces that this node is leaving. `resources_ended` may follow later.
   void leave(const std::string& reason, Instant now);
   void resources_ended(Instant now);
@@ -280,7 +282,7 @@ class Membership {
   std::string phase_reason_;
   std::string readiness_problem_;
   View view_;
-  Instant member_since_;
+  Instant member_since_, installed_at_;
   std::map<NodeId, PeerInfo> peers_;
   std::optional<Regroup> regroup_;
   RegroupCause last_cause_ = RegroupCause::none;

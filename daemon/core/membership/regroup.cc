@@ -24,7 +24,7 @@ void Membership::enter_regroup(RegroupCause cause, const std::string& detail, In
   phase_ = Phase::regroup;
   phase_reason_ = std::string(to_string(cause)) + ": " + detail;
   last_cause_ = cause;
-  quorum_.watch_now();
+  quorum_.on_regroup();
   events_.on_regroup_begun(cause, detail);
   for (const auto& [id, peer] : peers_)
     if (view_.contains(id, peer.incarnation) && peer.going) regroup_->given_up.add(id);

@@ -7,7 +7,13 @@
 namespace holdfast::core {
 
 QuorumManager::QuorumManager(Config config, LunQueue& lane, QuorumEvents& events)
-    : config_(std::move(config)), lane_(lane), events_(events) {}
+    : config_(std::move(config)),
+      lane_(lane),
+      events_(events),
+      session_(lane, config_.op_deadline),
+      pool_(config_.cluster_id, lane, config_.locations),
+      majority_(pool_, config_.tag, config_.self, config_.incarnation,
+                [this](const auto& result) { on_majority_result(result); }) {}
 
 void QuorumManager::start(Instant now) {
   now_ = now;
@@ -19,17 +25,25 @@ void QuorumManager::arbitrate(ArbitrationRequest request) {
   HOLDFAST_ASSERT(!request.predecessors.empty());
   HOLDFAST_ASSERT(request.view.epoch() > request.predecessors.front().epoch.value);  // I1
   if (arbitrating_) return;
+  if (has_witnesses()) {
+    std::optional<Majority::SetChange> change;
+    if (wanted_set_) change = {superblock_.ballot(), *wanted_set_};
+    return majority_.arbitrate(std::move(request), std::move(change), now_);
+  }
   arbitrating_ = true;
   lane_.push([this, request = std::move(request)] { return arbitration_job(request); }, /*urgent=*/true);
 }
 
 void QuorumManager::hold(Epoch epoch) {
   epoch_ = epoch;
+  wanted_set_.reset();
   next_disk_heartbeat_ = now_;
 }
 
 void QuorumManager::observe() {
   holding_ = false;
+  wanted_set_.reset();
+  majority_.observe();
   arbitrating_since_ = {};
   degraded_ = false;
   rekey_reported_ = false;
@@ -38,6 +52,10 @@ void QuorumManager::observe() {
 }
 
 void QuorumManager::resign(NodeSet configured, std::function<void()> done) {
+  if (has_witnesses()) {
+    holding_ = false;
+    return majority_.resign(configured, std::move(done), now_);
+  }
   bool was_holding = holding_;
   observe();
   if (!was_holding) {
@@ -53,7 +71,7 @@ Task<void> QuorumManager::resign_job(NodeSet configured, std::function<void()> d
   if (ours) {
     superblock_.set_orderly_shutdown(true);
     if (!configured.empty()) superblock_.set_configured_nodes(configured.bits());
-    co_await write_superblock(superblock_);
+    co_await session_.write_superblock(superblock_);
   }
   done();
 }
@@ -67,7 +85,7 @@ void QuorumManager::hand_over(std::string device, uint64_t log_id, ReservationKe
 
 Task<void> QuorumManager::hand_over_job(std::string device, uint64_t log_id, ReservationKey key,
                                         std::function<void(const Status&)> done) {
-  bool ours = may_write() && key_ == key;
+  bool ours = may_write() && session_.key() == key;
   if (ours) ours = co_await proves_ownership();
   if (!ours || !may_write()) {
     done(fail(ErrorCode::no_quorum, "this node cannot prove that it still owns the quorum LUN"));
@@ -78,12 +96,7 @@ Task<void> QuorumManager::hand_over_job(std::string device, uint64_t log_id, Res
   last.set_moved_log_id(log_id);
   Status status;
   for (int copy = 0; copy < 2; ++copy) {
-    LunOp op;
-    op.kind = LunOp::Kind::write;
-    op.offset_bytes = superblock_offset_bytes + copy * block_bytes;
-    op.data = encode_superblock(last, copy);
-    op.deadline = config_.op_deadline;
-    auto written = co_await lane_.run(std::move(op));
+    const auto written = co_await session_.write_copy(last, copy);
     if (written.ok()) continue;
     // One copy is enough (decode_superblocks), and the second is written only after the first.
     if (copy == 0)
@@ -111,7 +124,7 @@ bool QuorumManager::follow(const HeadView& head) {
   named_log_id_ = s.moved_log_id();
   lane_.turn_to(device);
   lane_.last_error = fmt::format("the quorum is now on {}", device);
-  key_ = {};
+  session_.forget_key();
   observation_.reset();
   if (holding_) degrade(lane_.last_error);
   (holding_ ? next_disk_heartbeat_ : next_watch_) = lane_.now();
@@ -138,9 +151,7 @@ void QuorumManager::degrade(const std::string& reason) {
 }
 
 bool QuorumManager::lists_us(const disk::Superblock& superblock) const {
-  return std::any_of(superblock.members().begin(), superblock.members().end(), [&](const auto& m) {
-    return m.node() == config_.self.value && m.incarnation() == config_.incarnation.value;
-  });
+  return lists_member(superblock, config_.self, config_.incarnation);
 }
 
 // A newer superblock may be from our own arbitration, whose last answers were lost. The next arbitration
@@ -161,13 +172,13 @@ bool QuorumManager::replaced_by(const HeadView& head) {
 // A paused node may have been replaced. A restarted target may have lost its reservations or restored old
 // ones, so the superblock must confirm the owner.
 Task<bool> QuorumManager::proves_ownership() {
-  if (!keyed()) co_return false;
-  auto held = co_await simple(LunOp::Kind::read_reservation);
-  if (!held.ok() || held.holder != key_) co_return false;
+  if (!session_.keyed()) co_return false;
+  auto held = co_await session_.simple(LunOp::Kind::read_reservation);
+  if (!held.ok() || held.holder != session_.key()) co_return false;
   HeadView head;
   std::optional<DiskHeartbeat> disk_heartbeat;
   auto read = co_await read_head(&head, &disk_heartbeat);
-  co_return read.ok() && keyed() && !is_anothers(head);
+  co_return read.ok() && session_.keyed() && !is_anothers(head);
 }
 
 void QuorumManager::on_io_failed(const std::string& reason) {
@@ -175,14 +186,8 @@ void QuorumManager::on_io_failed(const std::string& reason) {
 }
 
 LunOp QuorumManager::disk_heartbeat_write(Epoch epoch) {
-  LunOp op;
-  op.kind = LunOp::Kind::write;
-  op.offset_bytes = disk_heartbeat_offset_bytes;
-  op.data =
-      encode_disk_heartbeat(DiskHeartbeat{epoch, config_.self, config_.incarnation, ++disk_heartbeat_counter_,
-                                          config_.logged().value_or(logged_mark_)});
-  op.deadline = config_.op_deadline;
-  return op;
+  return session_.disk_heartbeat_write({epoch, config_.self, config_.incarnation, ++disk_heartbeat_counter_,
+                                        config_.logged().value_or(logged_mark_)});
 }
 
 // The LUN answers again, but needs a view change before the next write.
@@ -194,8 +199,8 @@ void QuorumManager::ask_for_rekey() {
 
 Task<void> QuorumManager::disk_heartbeat_job() {
   job_waiting_ = false;
-  if (!holding_ || arbitrating_) co_return;
-  if (!keyed()) {
+  if (!holding_ || arbitrating_ || has_witnesses()) co_return;
+  if (!session_.keyed()) {
     // R3: a new session may only read. Once the LUN answers, a view change re-keys.
     degrade(lane_.last_error.empty() ? "the session to the quorum LUN broke" : lane_.last_error);
     bool open = co_await lane_.ensure_open(config_.open_deadline);
@@ -232,8 +237,8 @@ Task<void> QuorumManager::disk_heartbeat_job() {
   // A write that got a unit attention was not executed. The target may have restarted with old reservations,
   // so check the superblock.
   const bool attention = written.code == ErrorCode::unit_attention;
-  const bool ours =
-      (written.ok() || attention) && written.holder == key_ && key_ == key_of(epoch_, config_.self);
+  const bool ours = (written.ok() || attention) && written.holder == session_.key() &&
+                    session_.key() == key_of(epoch_, config_.self);
   if (ours && !attention) {
     prove();
     co_return;
@@ -249,7 +254,7 @@ Task<void> QuorumManager::disk_heartbeat_job() {
   if (replaced_by(head)) co_return;
   // A new view with this node is coming. Stop writing, because a target that forgets its reservations would
   // accept the writes.
-  if (is_anothers(head)) key_ = {};
+  if (is_anothers(head)) session_.forget_key();
   if (ours && !is_anothers(head)) {
     prove();
     co_return;
@@ -273,9 +278,9 @@ Task<void> QuorumManager::disk_heartbeat_job() {
 }
 
 uint64_t QuorumManager::created_ms() const {
-  const bool ours = observation_ && observation_->head.valid &&
-                    observation_->head.superblock.cluster_id() == config_.cluster_id;
-  return ours ? observation_->head.superblock.created_wall_ms() : 0;
+  const auto& seen = observation();
+  const bool ours = seen && seen->head.valid && seen->head.superblock.cluster_id() == config_.cluster_id;
+  return ours ? seen->head.superblock.created_wall_ms() : 0;
 }
 
 // `expected` must be known before the read starts, because a view can change during the read.
@@ -317,8 +322,47 @@ Task<void> QuorumManager::watch_job() {
   events_.on_head_read();
 }
 
+void QuorumManager::on_regroup() {
+  next_watch_ = Instant{1};
+  majority_.on_regroup();
+}
+
+void QuorumManager::on_majority_result(const ArbitrationResult& result) {
+  last_arbitration_ = result.contest;
+  if (result.outcome == ArbitrationResult::Outcome::won) {
+    holding_ = true;
+    epoch_ = result.epoch;
+    superblock_ = pool_.newest();
+  }
+  events_.on_arbitrated(result);
+}
+
+void QuorumManager::run_witnesses() {
+  pool_.expect_created(config_.expected().created_ms);
+  majority_.on_time(now_);
+  const disk::Superblock& newest = pool_.newest();
+  if (const auto device = pool_.take_rebuilt_device()) {
+    events_.on_device_replaced(*device);
+    events_.on_superseded(fmt::format("the quorum was rebuilt on {}", *device));
+  } else if (holding_ && newest.ballot() > superblock_.ballot() && !lists_us(newest)) {
+    events_.on_superseded(fmt::format("node {} owns the quorum (epoch {})", newest.holder(), newest.epoch()));
+  }
+}
+
+Instant QuorumManager::proven_at() const {
+  if (!has_witnesses()) return proven_at_;
+  if (holding_) return majority_.proven_at();
+  return observation() ? observation()->read_at : Instant();
+}
+
+std::string QuorumManager::degraded_reason() const {
+  if (!has_witnesses()) return degraded_reason_;
+  return majority_.is_outbid() ? "another node has tried to take the witnesses" : pool_.problems();
+}
+
 void QuorumManager::on_time(Instant now) {
   now_ = now;
+  if (started_ && has_witnesses()) return run_witnesses();
   if (!started_ || arbitrating_ || job_waiting_) return;
   if (holding_ && now >= next_disk_heartbeat_) {
     next_disk_heartbeat_ = now + config_.disk_heartbeat_interval;
@@ -332,6 +376,7 @@ void QuorumManager::on_time(Instant now) {
 }
 
 Instant QuorumManager::next_deadline() const {
+  if (started_ && has_witnesses()) return majority_.next_deadline();
   if (!started_ || arbitrating_ || job_waiting_) return Instant::infinite();
   return holding_ ? next_disk_heartbeat_ : next_watch_;
 }

@@ -4,6 +4,8 @@
 // win is reported only after the reservation and the durable superblock have been read back. R3  The owner
 // writes only through the session that registered the key of the current epoch. R4  A LUN that does not
 // answer is never a conflict.
+//
+// Once the quorum has a witness set, QuorumManager passes its work on to Majority.
 #pragma once
 
 #include <functional>
@@ -11,54 +13,12 @@
 #include <string>
 #include <vector>
 
-#include "core/quorum/lun_queue.h"
+#include "core/quorum/majority.h"
 #include "model/lun/layout.h"
 #include "model/properties/bounds.h"
 #include "proto/wire.pb.h"
 
 namespace holdfast::core {
-
-// A (epoch, holder) that the nominated set agreed to replace.
-struct Predecessor {
-  Epoch epoch;
-  NodeId holder;
-  bool operator==(const Predecessor&) const = default;
-};
-
-struct ArbitrationRequest {
-  wire::View view;                        // the new view; owner = this node
-  std::vector<Predecessor> predecessors;  // newest last; the first is the view that the regroup started from
-  // An optional key from an earlier attempt (`ArbitrationResult::holder`), whose node preempted but never
-  // wrote its superblock. It may be replaced while the superblock names a predecessor.
-  ReservationKey abandoned;
-  // When forming over a view that may be alive: the head of the LUN has been unchanged since this time. If it
-  // changes before the reservation is ours, the arbitration is lost. Never disables this check.
-  Instant still_since;
-  NodeSet configured;          // for the superblock
-  Duration arbitration_delay;  // Applies while the owner's disk heartbeat is fresh.
-  Duration time_limit;         // After this time, the LUN counts as unreachable.
-  bool orderly_shutdown = false;
-};
-
-struct ArbitrationResult {
-  enum class Outcome : uint8_t { won, lost, unreachable };
-  Outcome outcome = Outcome::unreachable;
-  Epoch epoch;
-  std::string reason;
-  ReservationKey
-      holder;  // After a loss: an unnominated key of this cluster, found with a predecessor's superblock.
-  Duration contest;  // From the first command to the result, without the delay.
-  int retries = 0;
-  std::string retry_reason;  // The error before the last retry.
-};
-
-// The head of the LUN, as a non-owner sees it.
-struct HeadObservation {
-  HeadView head;
-  std::optional<DiskHeartbeat> disk_heartbeat;
-  Instant read_at;     // when this was read
-  Instant changed_at;  // When the disk heartbeat or the superblock last changed.
-};
 
 // Orders the states of a cluster's quorum LUNs. A rebuilt LUN is newer than every state of its predecessor.
 struct LunVersion {
@@ -91,6 +51,7 @@ class QuorumManager {
     std::function<std::optional<uint64_t>()> logged = [] { return std::optional<uint64_t>(); };
     // The current quorum LUN is known to have at least this version.
     std::function<LunVersion()> expected = [] { return LunVersion(); };
+    WitnessPool::Locations locations = {};
     Duration disk_heartbeat_interval = core::disk_heartbeat_interval;
     Duration watch_interval = core::watch_interval;
     Duration op_deadline = lun_command_max;
@@ -115,65 +76,76 @@ class QuorumManager {
   // is always called. After an error, the next view change finds the outcome.
   void hand_over(std::string device, uint64_t log_id, ReservationKey key,
                  std::function<void(const Status&)> done);
-  // Reads the head at once.
-  void watch_now() { next_watch_ = Instant{1}; }
+  // A regroup has begun. Reads the head at once.
+  void on_regroup();
+  // Makes the next arbitration of this owner write `set`. Any new view cancels the request.
+  void change_set(disk::WitnessSet set) { wanted_set_ = std::move(set); }
+  bool wants_new_set() const { return wanted_set_.has_value(); }
+  // False while the quorum is one device in format 1.
+  bool has_witnesses() const { return pool_.is_active(); }
+  WitnessPool& witnesses() { return pool_; }
+  const WitnessPool& witnesses() const { return pool_; }
   // Log I/O failed with an unknown outcome: the session must not be used for writing any more (R3).
   void on_io_failed(const std::string& reason);
 
   void on_time(Instant now);
   Instant next_deadline() const;
 
-  // True if the device answers and is this cluster's current quorum LUN.
-  bool reaches() const { return reaches_; }
+  // True if the device answers and is this cluster's current quorum LUN, or if a majority of the witnesses
+  // answers.
+  bool reaches() const { return has_witnesses() ? pool_.reaches_majority() : reaches_; }
   // Why the device is not that LUN although it answers; empty otherwise.
-  const std::string& mismatch() const { return mismatch_; }
+  const std::string& mismatch() const { return has_witnesses() ? pool_.mismatch() : mismatch_; }
   // Creation time of the LUN as last read, or 0 if it does not belong to this cluster.
   uint64_t created_ms() const;
   bool holding() const { return holding_; }
-  bool degraded() const { return degraded_; }
+  bool degraded() const { return has_witnesses() ? holding_ && !majority_.has_votes() : degraded_; }
   // R3: true only on the session that took the reservation. A lost arbitration may have opened another
   // session, or removed the key.
-  bool may_write() const { return holding_ && !degraded_ && keyed(); }
+  bool may_write() const { return holding_ && !degraded() && (has_witnesses() || session_.keyed()); }
   // The LUN answers again after the session or the reservation was lost: a view change must re-key.
-  bool wants_rekey() const { return holding_ && rekey_reported_ && !arbitrating_; }
-  const std::string& degraded_reason() const { return degraded_reason_; }
+  bool wants_rekey() const {
+    return holding_ && (has_witnesses() ? majority_.is_outbid() : rekey_reported_ && !arbitrating_);
+  }
+  std::string degraded_reason() const;
   // The last logged update according to the newest disk heartbeat, or 0 if unknown.
   uint64_t logged_mark() const { return logged_mark_; }
   // When the last successful disk heartbeat or read was issued. A proof is only as fresh as its request,
   // however late the answer arrives.
-  Instant proven_at() const { return proven_at_; }
-  const std::optional<HeadObservation>& observation() const { return observation_; }
-  ReservationKey key() const { return key_; }
-  const std::vector<ReservationKey>& registered() const { return registered_; }
+  Instant proven_at() const;
+  const std::optional<HeadObservation>& observation() const {
+    return has_witnesses() ? pool_.observation() : observation_;
+  }
+  ReservationKey key() const { return has_witnesses() ? key_of(epoch_, config_.self) : session_.key(); }
+  const std::vector<ReservationKey>& registered() const { return session_.registered(); }
   Duration last_arbitration() const { return last_arbitration_; }
-  void set_now(Instant now) { now_ = now; }
+  void set_now(Instant now) {
+    now_ = now;
+    pool_.set_now(now);
+  }
 
  private:
   class Round;
   Task<void> arbitration_job(ArbitrationRequest request);
-  disk::Superblock succeed(disk::Superblock last, const ArbitrationRequest& request) const;
-  Task<LunResult> simple(LunOp::Kind kind, ReservationKey own = {}, ReservationKey other = {});
   Task<LunResult> read_head(HeadView* head, std::optional<DiskHeartbeat>* disk_heartbeat);
-  Task<bool> write_superblock(const disk::Superblock& superblock);
   LunOp disk_heartbeat_write(Epoch epoch);
-  Task<void> sweep_losers(ReservationKey own);
   Task<void> disk_heartbeat_job();
   Task<void> watch_job();
   Task<void> resign_job(NodeSet configured, std::function<void()> done);
   Task<void> hand_over_job(std::string device, uint64_t log_id, ReservationKey key,
                            std::function<void(const Status&)> done);
+  void run_witnesses();
+  void on_majority_result(const ArbitrationResult& result);
   bool follow(const HeadView& head);
   std::string find_mismatch(const HeadView& head, const std::optional<DiskHeartbeat>& disk_heartbeat,
                             LunVersion expected) const;
   void remember_head(const HeadView& head, const std::optional<DiskHeartbeat>& disk_heartbeat);
   void degrade(const std::string& reason);
   void ask_for_rekey();
-  // Compares the incarnation, because a write of an earlier incarnation may land late under the same key.
   bool lists_us(const disk::Superblock& superblock) const;
   bool is_anothers(const HeadView& head) const;
   bool replaced_by(const HeadView& head);  // Also reports the replacement.
   Task<bool> proves_ownership();
-  bool keyed() const { return lane_.open && key_session_ == lane_.session && !key_.is_none(); }
   ReservationKey key_of(Epoch epoch, NodeId node) const {
     return ReservationKey::make(config_.tag, epoch.value, node);
   }
@@ -181,6 +153,10 @@ class QuorumManager {
   Config config_;
   LunQueue& lane_;
   QuorumEvents& events_;
+  QuorumSession session_;
+  WitnessPool pool_;
+  Majority majority_;
+  std::optional<disk::WitnessSet> wanted_set_;
   Instant now_;
   bool started_ = false;
   bool arbitrating_ = false;
@@ -192,8 +168,6 @@ class QuorumManager {
   std::string mismatch_;
   bool job_waiting_ = false;   // A heartbeat or watch job is queued.
   Epoch epoch_;                // of the held view
-  ReservationKey key_;         // the key this nexus is registered with; 0 = none
-  uint64_t key_session_ = 0;   // session in which key_ was registered
   uint64_t named_log_id_ = 0;  // The log id that the previous LUN redirected to, or 0.
   uint64_t disk_heartbeat_counter_ = 0;
   uint64_t logged_mark_ = 0;
@@ -203,7 +177,6 @@ class QuorumManager {
   Instant arbitrating_since_;  // When the owner first found another key, or never.
   std::optional<HeadObservation> observation_;
   disk::Superblock superblock_;  // as this node wrote it
-  std::vector<ReservationKey> registered_;
   Duration last_arbitration_;
 };
 

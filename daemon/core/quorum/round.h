@@ -17,8 +17,6 @@ class QuorumManager::Round {
 
   Round(QuorumManager& quorum, ArbitrationRequest& request, ArbitrationResult& result);
   Task<Outcome> run();
-  // Removes this session's key after an arbitration that was not won.
-  Task<void> withdraw();
   // The superblock that a winning round has written.
   const disk::Superblock& superblock() const { return wanted_; }
 
@@ -30,19 +28,10 @@ class QuorumManager::Round {
   Task<Outcome> write_view();
   Task<Outcome> confirm();
 
-  // The ways to take the reservation in step 2.
-  Task<Outcome> resume();
-  Task<Outcome> reserve();
-  Task<Outcome> defend();
-  Task<Outcome> challenge(ReservationKey victim);
-  Task<Outcome> reset_lun();
-  Task<Outcome> end_own_writes();
   Outcome yield_to(ReservationKey holder);
 
   // These evaluate the superblock that was read last.
-  bool is_ours() const;
-  bool is_predecessor() const;
-  bool entitles_us() const;
+  bool entitles_us() const { return claim_.entitles_us(head_.superblock); }
   Outcome check_for_winner();
 
   Outcome lose(std::string reason);
@@ -50,6 +39,8 @@ class QuorumManager::Round {
   QuorumManager& quorum_;
   ArbitrationRequest& request_;
   ArbitrationResult& result_;
+  QuorumSession& session_;
+  const Claim claim_;
   const ReservationKey own_;
   HeadView head_;
   std::optional<DiskHeartbeat> disk_heartbeat_;

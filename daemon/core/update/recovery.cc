@@ -19,6 +19,7 @@ wire::RecoveryReport UpdateManager::own_report() const {
 void UpdateManager::on_view(const View& view, const disk::Superblock* superblock, Instant now) {
   now_ = now;
   view_ = view;
+  was_ready_ = was_ready_ || ready_;
   ready_ = false;
   paused_ = true;
   recovering_ = false;
@@ -32,7 +33,7 @@ void UpdateManager::on_view(const View& view, const disk::Superblock* superblock
   progress_at_.clear();
   if (!is_owner()) {
     held_.clear();  // their callers send them to the new locker
-    log_.reset();
+    log_->reset();
     wire::Peer peer;
     *peer.mutable_recovery_report() = own_report();
     events_.send_peers(NodeSet::of(view_.owner), peer);
@@ -46,20 +47,21 @@ void UpdateManager::begin_recovery(const disk::Superblock& superblock) {
   recovery_deadline_ = now_ + limits_.ack_timeout;
   reports_[self_] = own_report();
   if (archive_ && predates_rebuild(state_of_replica(*archive_), superblock)) archive_.reset();
-  log_.recover(superblock, {committed_.value == 0, archive_, logged_mark_},
-               [this, epoch = view_.epoch](RecoveredLog log) {
-                 if (epoch != view_.epoch || !recovering_) return;
-                 if (!log.status) {
-                   if (log.status.error().code == ErrorCode::corrupt)
-                     events_.on_replica_broken(log.status.error().text());
-                   else
-                     events_.on_log_trouble(log.status.error().text());
-                   return;
-                 }
-                 if (!log.remark.empty()) events_.trace_update("log: " + log.remark);
-                 recovered_log_ = std::move(log);
-                 merge_if_complete();
-               });
+  const bool thorough = superblock.has_witnesses() ? !was_ready_ : committed_.value == 0;
+  log_->recover(superblock, {thorough, archive_, logged_mark_},
+                [this, epoch = view_.epoch](RecoveredLog log) {
+                  if (epoch != view_.epoch || !recovering_) return;
+                  if (!log.status) {
+                    if (log.status.error().code == ErrorCode::corrupt)
+                      events_.on_replica_broken(log.status.error().text());
+                    else
+                      events_.on_log_trouble(log.status.error().text());
+                    return;
+                  }
+                  if (!log.remark.empty()) events_.trace_update("log: " + log.remark);
+                  recovered_log_ = std::move(log);
+                  merge_if_complete();
+                });
 }
 
 void UpdateManager::on_report(NodeId from, const wire::RecoveryReport& report) {
@@ -111,7 +113,7 @@ void UpdateManager::merge_if_complete() {
   tip_ = tree_;
   disk::LogBatch batch;
   batch.set_epoch_start(true);
-  const uint64_t logged = log_.cursor().previous.sequence;
+  const uint64_t logged = log_->last_sequence();
   for (const auto& [sequence, update] : found) {
     if (sequence != received_ + 1) break;
     tip_.apply(update->transaction(), Sequence{sequence}, Tree::NoticeDetail::nothing);
@@ -125,7 +127,7 @@ void UpdateManager::merge_if_complete() {
         fmt::format("the log ends at update {}, but updates after {} are missing", logged, received_));
     return;
   }
-  if (!recovered_log_->renew && log_.fits(batch.ByteSizeLong(), 1))
+  if (!recovered_log_->renew && log_->fits(batch.ByteSizeLong(), 1))
     return complete_merge(batch, base, base_epoch);
   renew_log(base, base_epoch);
 }
@@ -137,7 +139,7 @@ void UpdateManager::renew_log(uint64_t base, uint64_t base_epoch) {
   events_.trace_update(
       fmt::format("The log on the quorum LUN is {}. Restarting it with a checkpoint of update {}",
                   recovered_log_->renew ? "damaged" : "full", received_));
-  log_.begin_new_log(view_.epoch.value, received_);
+  log_->begin_new_log(view_.epoch.value, received_);
   disk::Checkpoint checkpoint;
   checkpoint.set_sequence(received_);
   checkpoint.set_last_epoch(pending_.empty() ? committed_epoch_ : pending_.back().epoch());
@@ -149,7 +151,7 @@ void UpdateManager::renew_log(uint64_t base, uint64_t base_epoch) {
     batch.set_epoch_start(true);
     complete_merge(batch, base, base_epoch);
   };
-  log_.checkpoint(checkpoint, written, tip_.serialized_as_field(disk::Checkpoint::kTreeFieldNumber));
+  log_->checkpoint(checkpoint, written, tip_.serialized_as_field(disk::Checkpoint::kTreeFieldNumber));
 }
 
 // pending_ has all recovered updates, and `batch` has those that the log lacks. Members receive their missing
@@ -165,7 +167,7 @@ void UpdateManager::complete_merge(const disk::LogBatch& batch, uint64_t base, u
     bring_up_to_date(id, reports_[id], base, base_epoch);
   }
   const uint64_t target = received_;
-  log_.append(view_.epoch.value, batch, [this, target, epoch = view_.epoch](const Status& status) {
+  log_->append(view_.epoch.value, batch, [this, target, epoch = view_.epoch](const Status& status) {
     if (epoch != view_.epoch) return;
     if (!status) {
       events_.on_log_trouble(status.error().text());
@@ -204,9 +206,9 @@ void UpdateManager::repair_log() {
       fmt::format("The log on the quorum LUN lacks committed updates up to {}. Restarting it with a "
                   "checkpoint of this node",
                   committed_.value));
-  log_.begin_new_log(view_.epoch.value, committed_.value);
+  log_->begin_new_log(view_.epoch.value, committed_.value);
   const disk::Checkpoint checkpoint = snapshot();
-  log_.checkpoint(checkpoint, [this, checkpoint, epoch = view_.epoch](const Status& status) {
+  log_->checkpoint(checkpoint, [this, checkpoint, epoch = view_.epoch](const Status& status) {
     if (epoch != view_.epoch || !recovering_) return;
     repairing_ = false;
     if (!status) return events_.on_log_trouble(status.error().text());

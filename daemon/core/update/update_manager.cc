@@ -12,8 +12,8 @@ constexpr size_t remembered_requests_max = 8192;
 constexpr size_t cause_bytes_max = 4096;
 }  // namespace
 
-UpdateManager::UpdateManager(NodeId self, Incarnation incarnation, LogManager& log, UpdateEvents& events)
-    : self_(self), incarnation_(incarnation), log_(log), events_(events) {}
+UpdateManager::UpdateManager(NodeId self, Incarnation incarnation, UpdateLog& log, UpdateEvents& events)
+    : self_(self), incarnation_(incarnation), log_(&log), events_(events) {}
 
 void UpdateManager::submit(Transaction transaction, std::string cause, Instant now, Done done) {
   now_ = now;
@@ -85,9 +85,9 @@ bool UpdateManager::may_order(const Asked& next) const {
   // A larger request is shortened or refused later.
   const size_t next_bytes = std::min(next.transaction.ByteSizeLong() + next.cause.size(),
                                      TreeLimits::transaction_bytes_max + cause_bytes_max);
-  return ready_ && !paused_ && log_.ready() && !held_back_ && pending_.size() < limits_.in_flight_max &&
+  return ready_ && !paused_ && log_->ready() && !held_back_ && pending_.size() < limits_.in_flight_max &&
          in_flight_bytes_ < limits_.in_flight_bytes_max &&
-         log_.fits(in_flight_bytes_ + next_bytes, pending_.size() + 1);
+         log_->fits(in_flight_bytes_ + next_bytes, pending_.size() + 1);
 }
 
 void UpdateManager::handle_request(Asked asked) {
@@ -164,17 +164,17 @@ bool UpdateManager::begin_round(uint64_t committed) {
   batch.mutable_updates()->Swap(order->mutable_updates());
   SerializedBatch serialized(batch);
   std::swap_ranges(first, pending_.end(), batch.mutable_updates()->begin());
-  log_.append(view_.epoch.value, std::move(serialized),
-              [this, last = sent_, epoch = view_.epoch](const Status& status) {
-                if (epoch != view_.epoch) return;
-                if (!status) {
-                  if (status.error().code == ErrorCode::full) events_.trace_update(status.error().text());
-                  events_.on_log_trouble(status.error().text());
-                  return;
-                }
-                durable_ = std::max(durable_, last);
-                advance_commit();
-              });
+  log_->append(view_.epoch.value, std::move(serialized),
+               [this, last = sent_, epoch = view_.epoch](const Status& status) {
+                 if (epoch != view_.epoch) return;
+                 if (!status) {
+                   if (status.error().code == ErrorCode::full) events_.trace_update(status.error().text());
+                   events_.on_log_trouble(status.error().text());
+                   return;
+                 }
+                 durable_ = std::max(durable_, last);
+                 advance_commit();
+               });
   return true;
 }
 
@@ -194,7 +194,7 @@ void UpdateManager::advance_commit() {
   if (through <= committed_.value) return;
   // The commit precedes the replies on the ordered channel, so a caller has applied its update when it gets
   // the answer.
-  if (log_.filling() || !begin_round(through)) {
+  if (log_->filling() || !begin_round(through)) {
     wire::Peer peer;
     peer.mutable_committed()->set_sequence(through);
     send_all(peer);
@@ -252,15 +252,15 @@ void UpdateManager::forget_uncommitted() {
 }
 
 void UpdateManager::maybe_checkpoint() {
-  const bool between_rounds = sent_ == committed_.value && log_.idle();
-  if (!is_owner() || !between_rounds || !log_.wants_checkpoint() || busy()) return;
+  const bool between_rounds = sent_ == committed_.value && log_->idle();
+  if (!is_owner() || !between_rounds || !log_->wants_checkpoint() || busy()) return;
   disk::Checkpoint checkpoint;
   checkpoint.set_sequence(committed_.value);
   checkpoint.set_last_epoch(committed_epoch_);
   const auto written = [this, epoch = view_.epoch](const Status& status) {
     if (epoch == view_.epoch && !status) events_.on_log_trouble(status.error().text());
   };
-  log_.checkpoint(checkpoint, written, tree_.serialized_as_field(disk::Checkpoint::kTreeFieldNumber));
+  log_->checkpoint(checkpoint, written, tree_.serialized_as_field(disk::Checkpoint::kTreeFieldNumber));
 }
 
 disk::Checkpoint UpdateManager::snapshot() const {

@@ -17,7 +17,7 @@
 #include <string>
 #include <tuple>
 
-#include "core/log/log_manager.h"
+#include "core/log/majority_log.h"
 #include "core/membership/membership.h"
 #include "model/database/tree.h"
 #include "model/properties/bounds.h"
@@ -41,7 +41,7 @@ class UpdateEvents {
   virtual uint64_t wall_ms() const = 0;
 };
 
-class UpdateManager {
+class UpdateManager final : public LogSource {
  public:
   struct Limits {
     Duration ack_timeout = Timing{}.update_timeout;  // a member slower than this is removed
@@ -55,7 +55,7 @@ class UpdateManager {
   };
   using Done = std::function<void(const Status&, Sequence)>;
 
-  UpdateManager(NodeId self, Incarnation incarnation, LogManager& log, UpdateEvents& events);
+  UpdateManager(NodeId self, Incarnation incarnation, UpdateLog& log, UpdateEvents& events);
 
   const Tree& tree() const { return tree_; }
   Sequence committed() const { return committed_; }
@@ -66,7 +66,7 @@ class UpdateManager {
   // Pauses new requests on the locker, at most until the next view. Once the pending updates are committed,
   // the snapshot is the newest state.
   void hold(bool yes);
-  bool settled() const { return ready_ && pending_.empty() && log_.idle(); }
+  bool settled() const { return ready_ && pending_.empty() && log_->idle(); }
   disk::Checkpoint snapshot() const;  // sequence, epoch and tree
 
   // Submits a transaction. `done` is called once, with its sequence or an error. After a timeout, it may
@@ -80,6 +80,15 @@ class UpdateManager {
   uint64_t committed_epoch() const { return committed_epoch_; }
   void set_bulk_items(int items) { limits_.bulk_items = items; }
   void set_ack_timeout(Duration d) { limits_.ack_timeout = d; }
+
+  // Switches to another log. Call it before on_view().
+  void use_log(UpdateLog& log) {
+    log_->reset();
+    log_ = &log;
+  }
+  const UpdateLog& log() const { return *log_; }
+  WitnessLog::Checkpoint logged_state(uint64_t committed) const override;
+  std::vector<StoredFile> files_after(uint64_t sequence) const override;
 
   // A view was installed. `superblock`: layout of the LUN, when this node is its owner.
   void on_view(const View& view, const disk::Superblock* superblock, Instant now);
@@ -148,7 +157,7 @@ class UpdateManager {
 
   NodeId self_;
   Incarnation incarnation_;
-  LogManager& log_;
+  UpdateLog* log_;
   UpdateEvents& events_;
   Limits limits_;
   Instant now_;
@@ -156,6 +165,7 @@ class UpdateManager {
   View view_;
   bool ready_ = false;
   bool paused_ = true;
+  bool was_ready_ = false;  // This node has every acknowledged update, because it has completed a recovery.
 
   std::shared_ptr<const disk::Checkpoint> archive_;
   uint64_t logged_mark_ = 0;

@@ -134,6 +134,7 @@ Result<Salvaged> salvage(const std::string& ring, uint64_t log_id,
     best.emplace();
     best->checkpoint = state;
     best->updates = std::move(*updates);
+    best->updates.insert(best->updates.begin(), state.pending().begin(), state.pending().end());
   };
   for (const auto& checkpoint : checkpoints) {
     // Without any records, a checkpoint is current only if no record preceded it either.

@@ -41,6 +41,7 @@ NodeRuntime::NodeRuntime(Supervisor& supervisor, Options options)
   c.quorum_device = config_.quorum.device;
   if (is_lun_url(c.quorum_device))  // CHAP secrets stay in the file
     c.quorum_device = "iscsi://" + std::string(without_login(c.quorum_device));
+  c.witnesses = config_.quorum.witnesses;
   c.protection = options_.protection;
   c.has_watchdog = !config_.watchdog.device.empty();
   c.bulk_items = options_.bulk_items;
@@ -140,6 +141,7 @@ void NodeRuntime::execute(core::Output& o) {
         peers_->best_tree().get("cluster", core::cluster::FunctionalLevel) >= nvme::level_of_marked_quorum;
     machine.execute(op);
   });
+  if (o.witnesses && alive()) supervisor_.on_witnesses_changed(*o.witnesses);
   if (o.quorum_device && alive()) supervisor_.on_quorum_replaced(*o.quorum_device);
   if (o.roster && alive())
     if (const Status loaded = peers_->learn_roster(*o.roster); !loaded)

@@ -1,5 +1,6 @@
 #include "service/runtime/supervisor.h"
 #include <algorithm>
+#include "base/disk_identity.h"
 
 namespace holdfast {
 namespace {
@@ -54,6 +55,20 @@ void Supervisor::stop() {
 
 void Supervisor::on_quorum_replaced(const std::string& device) {
   config_.quorum = quorum_on(config_, device);
+  config_.quorum.witnesses.clear();
+  host_.save_quorum(config_.quorum);
+}
+
+void Supervisor::on_witnesses_changed(std::vector<std::string> devices) {
+  const std::string& first = config_.quorum.device;
+  if (std::erase(devices, is_lun_url(first) ? "iscsi://" + std::string(without_login(first)) : first) == 0) {
+    // The URL of an iSCSI LUN keeps the login.
+    std::stable_partition(devices.begin(), devices.end(),
+                          [](const auto& device) { return is_lun_url(device); });
+    config_.quorum = quorum_on(config_, devices.front());
+    devices.erase(devices.begin());
+  }
+  config_.quorum.witnesses = std::move(devices);
   host_.save_quorum(config_.quorum);
 }
 

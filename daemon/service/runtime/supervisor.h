@@ -38,6 +38,7 @@ class Supervisor {
   const NodeConfig& config() const { return config_; }
   bool stood_still() const { return stood_still_; }  // see core::IncarnationEnded
   void on_quorum_replaced(const std::string& device);
+  void on_witnesses_changed(std::vector<std::string> devices);
   // Takes the networks and peers of `changed`.
   void on_networks_changed(const NodeConfig& changed);
   void on_ended(const core::IncarnationEnded& end);

@@ -1,0 +1,262 @@
+#include "core/cluster/witness_change.h"
+
+#include "base/witness_name.h"
+#include "model/properties/fields.h"
+#include "model/state/nodes.h"
+
+namespace holdfast::core {
+namespace {
+
+constexpr Duration witness_check_interval = Duration::milliseconds(100);
+// Each regroup interrupts the witnesses briefly, which is not worth a warning.
+constexpr Duration witness_failed_after = Duration::seconds(1);
+// A new witness gets this time to catch up, and the members get the shorter time to find it.
+constexpr Duration witness_copy_max = Duration::seconds(60), witness_search_max = Duration::seconds(10);
+
+tl::unexpected<Error> unusable(const std::string& device, const Error& cause) {
+  return fail(cause.code, fmt::format("witness {} is not usable: {}", device, cause.text()));
+}
+
+}  // namespace
+
+void WitnessChange::on_view() {
+  ++views_;
+  behind_since_.clear();
+  pool().set_candidates({});
+  look_again();
+}
+
+void WitnessChange::on_time(Instant now) {
+  if (now < next_check_ || !parts_.host.ready()) return;
+  next_check_ = now + witness_check_interval;
+  const Tree::Key& settings = parts_.host.database().key("cluster");
+  const Devices wanted = settings.get(cluster::WantedWitnesses);
+  Devices named = settings.get(cluster::Witnesses);
+  if (!named.empty()) pool().activate();
+  named.insert(named.end(), wanted.begin(), wanted.end());
+  pool().look_at(std::move(named));
+  if (!parts_.host.is_locker() || !parts_.quorum.may_write() || parts_.quorum.wants_new_set() ||
+      is_proposing_)
+    return;
+  if (const auto& present = pool().newest().witnesses(); !present.next().empty()) {
+    disk::WitnessSet set;
+    *set.mutable_current() = present.next();
+    return write_set(std::move(set));
+  }
+  if (mark_lost_witnesses()) return;
+  if (wanted.empty() || is_running_) return publish(now);
+  if (is_reached(wanted)) return publish(now, wanted);
+  is_running_ = true;
+  parts_.successor.push([this, wanted, view = views_] { return job(wanted, view); });
+}
+
+void WitnessChange::write_set(disk::WitnessSet set) const {
+  set.set_version(pool().newest().witnesses().version() + 1);
+  parts_.quorum.change_set(std::move(set));
+}
+
+// W12
+bool WitnessChange::mark_lost_witnesses() const {
+  const disk::WitnessSet& present = pool().newest().witnesses();
+  for (int i = 0; i < present.current_size(); ++i) {
+    if (present.current(i).lost() || !pool().has_gone_back(present.current(i).id())) continue;
+    disk::WitnessSet set = present;
+    set.mutable_current(i)->set_lost(true);
+    write_set(std::move(set));
+    return true;
+  }
+  return false;
+}
+
+const disk::Witness* WitnessChange::usable_member(const std::string& device) const {
+  for (const auto& member : pool().newest().witnesses().current())
+    if (member.device() == device && !pool().is_lost(member)) return &member;
+  return nullptr;
+}
+
+bool WitnessChange::is_reached(const Devices& wanted) const {
+  if (!pool().is_active()) return wanted == Devices{parts_.host.quorum_device()};
+  return std::ssize(wanted) == pool().newest().witnesses().current_size() &&
+         std::all_of(wanted.begin(), wanted.end(), [&](const auto& device) { return usable_member(device); });
+}
+
+void WitnessChange::publish(Instant now, const Devices& finished, const std::string& problem) {
+  const Tree::Key& settings = parts_.host.database().key("cluster");
+  Devices all, failed, lost;
+  for (const auto& member : pool().newest().witnesses().current()) {
+    all.push_back(member.device());
+    if (parts_.log.is_current(member.id())) {
+      behind_since_.erase(member.id());
+      continue;
+    }
+    const Instant since = behind_since_.try_emplace(member.id(), now).first->second;
+    // A witness that has just replaced a lost witness on the same device does not inherit the failure.
+    const bool was_failed = is_in(member.device(), settings.get(cluster::FailedWitnesses)) &&
+                            (finished.empty() || !pool().problem_of(member).empty());
+    if (pool().is_lost(member)) lost.push_back(member.device());
+    if (pool().is_lost(member) || was_failed || now - since >= witness_failed_after)
+      failed.push_back(member.device());
+  }
+  Edit edit;
+  bool has_changed = false;
+  const auto record = [&](ListField field, const Devices& devices) {
+    if (settings.get(field) == devices) return;
+    has_changed = true;
+    devices.empty() ? edit.unset("cluster", field) : edit.set("cluster", field, devices);
+  };
+  record(cluster::Witnesses, all);
+  record(cluster::FailedWitnesses, failed);
+  record(cluster::LostWitnesses, lost);
+  if (!has_changed && finished.empty()) return;
+  std::string cause = failed.empty() ? "all witnesses are current"
+                                     : fmt::format("these witnesses have failed: {}", join(failed, ", "));
+  if (!finished.empty()) {
+    edit.require_equal("cluster", cluster::WantedWitnesses, finished)
+        .unset("cluster", cluster::WantedWitnesses);
+    if (!problem.empty()) edit.set("cluster", cluster::QuorumReplaceProblem, problem);
+    if (!all.empty()) edit.unset("cluster", cluster::QuorumDevice);
+    cause = problem.empty() ? fmt::format("the witnesses are now {}", join(finished, ", "))
+                            : fmt::format("the witnesses stay as they are: {}", problem);
+  }
+  parts_.host.event("QUORUM_DEVICE", "quorum", "", join(all, ", "), cause);
+  is_proposing_ = true;
+  parts_.host.propose(edit.done(), cause, [this](const Status&) { is_proposing_ = false; });
+}
+
+Task<void> WitnessChange::job(Devices wanted, uint64_t view) {
+  Status done;
+  if (view == views_ && pool().is_active())
+    done = co_await prepare(wanted, view);
+  else if (view == views_)
+    done = co_await convert(wanted, view);
+  co_await device_.close();
+  is_running_ = false;
+  if (done || view != views_ || !parts_.host.ready()) co_return;
+  pool().set_candidates({});
+  publish(parts_.successor.now(), wanted, done.error().text());
+}
+
+// Step 1. A mistyped device must not change the format, so the devices are checked first.
+Task<Status> WitnessChange::convert(const Devices& wanted, uint64_t view) {
+  const std::string present = parts_.host.quorum_device();
+  if (present.size() > witness_name_bytes_max)
+    co_return fail(
+        ErrorCode::invalid_argument,
+        fmt::format("the name of the quorum device is longer than {} bytes", witness_name_bytes_max), 0,
+        "Shorten the name in holdfast.toml, and restart holdfastd");
+  const disk::Superblock own = parts_.quorum.observation()->head.superblock;
+  for (const auto& device : wanted) {
+    if (device == present) continue;
+    const Status usable = co_await inspect(device, own);
+    if (!usable) co_return unusable(device, usable.error());
+  }
+  disk::WitnessSet set;
+  disk::Witness& first = *set.add_current();
+  first.set_id(first_witness_id);
+  first.set_device(present);
+  first.set_size_bytes(parts_.first.lun_bytes);
+  if (view == views_ && parts_.host.ready()) write_set(std::move(set));
+  co_return Status{};
+}
+
+// Step 2.
+Task<Status> WitnessChange::prepare(const Devices& wanted, uint64_t view) {
+  disk::Superblock own = pool().newest();
+  disk::WitnessSet set = own.witnesses();
+  std::vector<disk::Witness> candidates;
+  for (const auto& device : wanted) {
+    if (const disk::Witness* member = usable_member(device)) {
+      disk::Witness& kept = *set.add_next() = *member;
+      if (const Witness* found = pool().find(kept.id())) kept.set_size_bytes(found->queue.lun_bytes);
+      continue;
+    }
+    const auto candidate = co_await format(device, own);
+    if (view != views_) co_return Status{};
+    if (!candidate) co_return unusable(device, candidate.error());
+    candidates.push_back(*set.add_next() = *candidate);
+    pool().set_candidates(candidates);
+  }
+  co_await device_.close();
+  const Instant begun = parts_.successor.now();
+  Instant copied_at = begun;
+  while (view == views_ && parts_.host.ready()) {
+    const std::string why = why_not_ready(set);
+    if (why.empty()) {
+      write_set(std::move(set));
+      break;
+    }
+    const Instant now = parts_.successor.now();
+    for (const auto& candidate : candidates)
+      if (pool().problem_of(candidate).empty() && !parts_.log.is_current(candidate.id())) copied_at = now;
+    if (now - begun > witness_copy_max || now - copied_at > witness_search_max)
+      co_return fail(ErrorCode::timeout, why);
+    co_await parts_.successor.sleep(regroup_tick);
+  }
+  co_return Status{};
+}
+
+Task<Status> WitnessChange::inspect(std::string device, const disk::Superblock& own) {
+  Status opened = co_await device_.open(device);
+  // The witness on a node starts to listen only when that node learns of the change.
+  const Instant until = parts_.successor.now() + forming_timeout;
+  while (!opened && !node_of_witness(device).empty() && parts_.successor.now() < until) {
+    co_await parts_.successor.sleep(witness_check_interval);
+    opened = co_await device_.open(device);
+  }
+  if (!opened) co_return opened;
+  const auto found = co_await device_.check_unused(parts_.host.database(), own);
+  if (!found) co_return fail(found.error());
+  std::string other_name = is_same_quorum_lun(*found, own) ? parts_.host.quorum_device() : "";
+  if (found->created_wall_ms() == own.created_wall_ms())
+    other_name = pool().device_of(found->witness_id()).value_or(other_name);
+  if (!other_name.empty())
+    co_return fail(ErrorCode::invalid_argument,
+                   fmt::format("the device is {} under another name, or a copy of it", other_name), 0,
+                   "Name each witness once, as 'holdfast quorum status' shows it");
+  co_return Status{};
+}
+
+Task<Result<disk::Witness>> WitnessChange::format(std::string device, const disk::Superblock& own) {
+  const ReservationKey key = ReservationKey::make(parts_.host.cluster_tag(), own.epoch(), parts_.host.self());
+  Status ok = co_await inspect(device, own);
+  if (ok) ok = co_await device_.take(key, /*of_any_epoch=*/true);
+  if (!ok) co_return fail(ok.error());
+  // This node may have been paused, and a later owner may use the device by now.
+  const auto found = co_await device_.check_unused(parts_.host.database(), own);
+  if (!found) co_return fail(found.error());
+  disk::Witness witness;
+  witness.set_id((parts_.host.incarnation().value + ++formats_ * 0x9e3779b97f4a7c15U) | uint64_t{1} << 63);
+  witness.set_device(device);
+  witness.set_size_bytes(parts_.successor.lun_bytes);
+  disk::Superblock superblock = own;
+  superblock.set_witness_id(witness.id());
+  superblock.set_promised(own.ballot());
+  ok = co_await device_.write_superblock(superblock);
+  const std::string zeros(block_bytes, '\0');
+  if (ok) ok = co_await device_.write(disk_heartbeat_offset_bytes, zeros);
+  for (uint64_t slot = 0; ok && slot < 2; ++slot)
+    ok = co_await device_.write(own.checkpoint_offset_bytes() + slot * own.checkpoint_size_bytes(), zeros);
+  if (!ok) co_return fail(ok.error());
+  co_return witness;
+}
+
+// Returns an empty string if both sets can take effect.
+std::string WitnessChange::why_not_ready(const disk::WitnessSet& set) const {
+  const auto is_current = [&](const disk::Witness& member) { return parts_.log.is_current(member.id()); };
+  for (const auto& member : set.next()) {
+    const auto is_same = [&](const disk::Witness& other) { return other.id() == member.id(); };
+    const bool is_new = std::none_of(set.current().begin(), set.current().end(), is_same);
+    if (!is_new && set.next_size() > 1) continue;
+    if (!is_current(member))
+      return with_reason(fmt::format("witness {} is not up to date", member.device()),
+                         pool().problem_of(member));
+    for (const NodeId node : parts_.host.members())
+      if (!parts_.membership.reaches_witness(node, member.id()))
+        return fmt::format("node '{}' cannot reach witness {}", node_name(parts_.host.database(), node),
+                           member.device());
+  }
+  if (has_majority(set, is_current)) return {};
+  return with_reason("too few of the witnesses are up to date", pool().problems());
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,211 @@
+#include "core/log/majority_log.h"
+
+#include "base/crc32c.h"
+
+namespace holdfast::core {
+
+using LogState = WitnessLog::State;
+
+template <typename Predicate>
+bool MajorityLog::majority(const Predicate& counts) const {
+  return has_majority(superblock_.witnesses(), [&](const disk::Witness& member) {
+    return std::any_of(logs_.begin(), logs_.end(), [&](const WitnessLog& log) {
+      return log.witness().is_used && log.witness().id == member.id() && counts(log);
+    });
+  });
+}
+
+void MajorityLog::reset() {
+  phase_ = Phase::stopped;
+  for (WitnessLog& log : logs_) log.stop();
+  waiters_.clear();
+  since_adopted_.reset();
+  durable_ = 0;
+}
+
+void MajorityLog::recover(const disk::Superblock& superblock, RecoverOptions options,
+                          std::function<void(RecoveredLog)> done) {
+  reset();
+  phase_ = Phase::reading;
+  superblock_ = superblock;
+  options_ = std::move(options);
+  on_recovered_ = std::move(done);
+}
+
+// A salvaged state can be newer than the last readable record.
+auto MajorityLog::position_of(WitnessLog& log) -> Position {
+  const RecordId& last = log.log().cursor().previous;
+  const disk::Checkpoint& checkpoint = log.found().checkpoint;
+  return {std::max(last.epoch, checkpoint.last_epoch()), std::max(last.sequence, checkpoint.sequence())};
+}
+
+// W9, W11
+void MajorityLog::adopt() {
+  const auto is_read = [](const WitnessLog& log) { return log.state() == LogState::read; };
+  const auto counts = [&](const WitnessLog& log) {
+    return is_read(log) && (log.is_intact() || !options_.thorough);
+  };
+  RecoveredLog adopted;
+  if (!majority(counts)) {
+    // Another node may have a replica that repairs the damage, so this node must not keep the quorum.
+    const auto may_count = [&](const WitnessLog& log) {
+      return is_read(log) ? counts(log) : log.witness().answers;
+    };
+    if (!majority(is_read) || majority(may_count)) return;
+    for (WitnessLog& log : logs_)
+      if (!log.is_intact()) adopted.status = log.found().status;
+    reset();
+    return on_recovered_(std::move(adopted));
+  }
+  WitnessLog* best = nullptr;
+  for (WitnessLog& log : logs_)
+    if (is_read(log) && log.is_intact() && (best == nullptr || position_of(log) > position_of(*best)))
+      best = &log;
+  last_ = best == nullptr ? Position() : position_of(*best);
+  if (best != nullptr) adopted = best->found();
+  // A replica has only committed updates, so it is ahead only after an unnoticed rollback.
+  if (const auto& replica = options_.archive;
+      replica && replica->sequence() > last_.second && replica->last_epoch() >= last_.first) {
+    adopted = {.checkpoint = *replica, .remark = "the witnesses are older than the replica of this node"};
+    last_ = {replica->last_epoch(), replica->sequence()};
+  }
+  committed_ = adopted.committed;
+  options_ = {};
+  phase_ = Phase::adopted;
+  on_recovered_(std::move(adopted));
+}
+
+void MajorityLog::append(uint64_t epoch, SerializedBatch batch, Done done) {
+  if (!ready()) return done(fail(ErrorCode::no_quorum, "the log on the witnesses is not available"));
+  if (std::exchange(phase_, Phase::appending) == Phase::adopted) {
+    adopted_ = last_;
+    since_adopted_ = batch;
+  } else if (since_adopted_ && since_adopted_->bytes.size() + batch.bytes.size() <= log_read_bytes_max) {
+    since_adopted_->append(batch);
+  } else {
+    since_adopted_.reset();
+  }
+  for (const StoredFile& file : source_.files_after(last_.second))  // W8
+    for (WitnessLog& log : logs_)
+      if (log.state() == LogState::following) log.add(file);
+  last_ = {epoch, batch.updates ? batch.updates->last : last_.second};
+  broadcast(WitnessLog::Record{std::move(batch)}, std::move(done));
+}
+
+void MajorityLog::checkpoint(disk::Checkpoint checkpoint, Done done, std::string_view more) {
+  // After begin_new_log(), no witness has the position of the log. Each gets its checkpoint from catch_up().
+  if (phase_ != Phase::appending) return done({});
+  broadcast(WitnessLog::Checkpoint{std::move(checkpoint), std::make_shared<const std::string>(more)},
+            std::move(done));
+}
+
+void MajorityLog::broadcast(const WitnessLog::Work& work, Done done) {
+  waiters_.push_back({++serial_, last_.second, std::move(done)});
+  for (WitnessLog& log : logs_) {
+    if (log.state() != LogState::following) continue;
+    log.add(work, serial_);
+    log.run();
+  }
+}
+
+// W10
+void MajorityLog::catch_up(WitnessLog& log) {
+  const Position has = position_of(log);
+  const bool is_whole = log.is_intact() && !log.found().renew && has.second >= log.witness().logged;
+  const auto add_files_after = [&](uint64_t sequence) {
+    for (const StoredFile& file : source_.files_after(sequence)) log.add(file);
+  };
+  if (is_whole && has == adopted_ && since_adopted_ && log.log().fits(since_adopted_->bytes.size(), 1)) {
+    add_files_after(has.second);
+    return log.add(WitnessLog::Record{*since_adopted_}, serial_);
+  }
+  WitnessLog::Checkpoint checkpoint = source_.logged_state(committed_);
+  disk::Checkpoint& state = checkpoint.state;
+  const bool fits =
+      state.ByteSizeLong() + checkpoint.tree->size() + 2 * block_bytes <= superblock_.checkpoint_size_bytes();
+  if (!fits && (!is_whole || has.second > state.sequence()))
+    return log.witness().on_failure("the witness can catch up only after the pending updates have committed");
+  add_files_after(is_whole ? log.found().committed : 0);
+  if (fits) {
+    checkpoint.restart = RecordId{last_.first, last_.second, 0};
+    return log.add(std::move(checkpoint), serial_);
+  }
+  // The witness must not show the new epoch before it has the pending updates.
+  disk::LogBatch pending;
+  pending.set_epoch_start(true);
+  pending.mutable_updates()->Swap(state.mutable_pending());
+  checkpoint.restart = RecordId{std::max(has.first, state.last_epoch()), state.sequence(), 0};
+  log.add(std::move(checkpoint));
+  log.add(WitnessLog::Record{pending}, serial_);
+}
+
+void MajorityLog::write_file(uint64_t offset_bytes, std::string content, Done done) {
+  const StoredFile file{{offset_bytes, content.size()}, crc32c(content.data(), content.size())};
+  write_chunks({file, std::make_shared<const std::string>(std::move(content)), 0}, done);
+}
+
+// Only one chunk is in the backlog at a time, so that updates do not wait for a large file.
+void MajorityLog::write_chunks(const WitnessLog::Chunk& first, const Done& done) {
+  if (phase_ == Phase::appending && first.at < first.content->size())
+    return broadcast(first, [this, first, done](const Status&) {
+      write_chunks({first.file, first.content, first.at + log_read_bytes_max}, done);
+    });
+  if (majority([&](const WitnessLog& log) { return log.has_written(first.file); })) return done({});
+  done(fail(ErrorCode::no_quorum, "the files did not reach a majority of the witnesses"));
+}
+
+void MajorityLog::on_time() {
+  if (phase_ == Phase::stopped) return;
+  // A later vote of this node belongs to the next view.
+  const auto may_write = [this] { return may_write_() && pool_.newest().ballot() == superblock_.ballot(); };
+  while (logs_.size() < pool_.slots().size())
+    logs_.emplace_back(pool_, pool_.slots()[logs_.size()], may_write);
+  for (WitnessLog& log : logs_) {
+    log.run();
+    if (log.state() == LogState::stopped && log.witness().is_writable() && may_write())
+      log.start(superblock_, options_);
+  }
+  if (phase_ == Phase::reading) adopt();
+  for (WitnessLog& log : logs_) {
+    if (phase_ != Phase::appending || log.state() != LogState::read) continue;
+    catch_up(log);
+    log.run();
+  }
+  const auto has_first = [&](const WitnessLog& log) { return log.serial() >= waiters_.front().serial; };
+  while (!waiters_.empty() && majority(has_first)) {  // W7
+    const Waiter waiter = std::move(waiters_.front());
+    waiters_.pop_front();
+    durable_ = waiter.sequence;
+    waiter.done({});
+  }
+  // A later owner may discard updates that are not durable, and their absence must not look like damage.
+  for (const WitnessLog& log : logs_)
+    if (log.serial() != 0 && durable_ != 0)
+      log.witness().logged = std::min(durable_, log.log().last_sequence());
+}
+
+bool MajorityLog::is_current(uint64_t witness_id) const {
+  return std::any_of(logs_.begin(), logs_.end(), [&](const WitnessLog& log) {
+    return log.witness().id == witness_id && log.serial() != 0;
+  });
+}
+
+uint64_t MajorityLog::used_bytes() const {
+  uint64_t bytes = 0;
+  for (const WitnessLog& log : logs_)
+    if (log.serial() != 0) bytes = std::max(bytes, log.log().used_bytes());
+  return bytes;
+}
+
+// A witness whose log overflows catches up again. Without a majority, new requests wait and are then refused.
+bool MajorityLog::fits(uint64_t bytes, uint64_t records) const {
+  return phase_ != Phase::appending ||
+         majority([&](const WitnessLog& log) { return log.serial() != 0 && log.log().fits(bytes, records); });
+}
+
+bool MajorityLog::wants_checkpoint() const {
+  return std::any_of(logs_.begin(), logs_.end(),
+                     [](const WitnessLog& log) { return log.is_idle() && log.log().wants_checkpoint(); });
+}
+
+}  // namespace holdfast::core

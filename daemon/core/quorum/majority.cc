@@ -1,0 +1,164 @@
+#include "core/quorum/majority.h"
+
+namespace holdfast::core {
+
+void Majority::arbitrate(ArbitrationRequest request, std::optional<SetChange> change, Instant now) {
+  if (arbitration_) return;
+  now_ = now;
+  key_ = ReservationKey::make(tag_, request.view.epoch(), self_);
+  const Instant begins_at = now + request.arbitration_delay, gives_up_at = begins_at + request.time_limit;
+  arbitration_ = Arbitration{std::move(request), std::move(change), begins_at, gives_up_at, now >= begins_at};
+  start_over();
+  start_jobs();
+}
+
+void Majority::observe() {
+  arbitration_.reset();
+  preempted_rivals_ = 0;
+  start_over();
+  if (on_resigned_) std::exchange(on_resigned_, nullptr)();
+}
+
+void Majority::resign(NodeSet configured, std::function<void()> done, Instant now) {
+  on_resigned_ = std::move(done);
+  if (!is_owner()) return observe();
+  resigns_until_ = now + forming_timeout;
+  vote_.set_orderly_shutdown(true);
+  if (!configured.empty()) vote_.set_configured_nodes(configured.bits());
+  ++attempt_;
+  for (Witness& witness : pool_.slots()) witness.progress = std::min(witness.progress, Progress::promised);
+}
+
+void Majority::on_regroup() {
+  is_in_regroup_ = true;
+  if (!is_owner()) next_tick_ = {};
+}
+
+void Majority::start_over() {
+  ++attempt_;
+  goal_ = Progress::read;
+  is_ballot_used_ = false;
+  for (Witness& witness : pool_.slots()) witness.progress = Progress::none;
+}
+
+bool Majority::has_votes() const {
+  return is_owner() && pool_.majority_of(vote_.witnesses(), std::mem_fn(&Witness::is_writable));
+}
+
+const disk::WitnessSet& Majority::wanted_set() const {
+  const auto& change = arbitration_->change;
+  return change && change->over_ballot == pool_.newest().ballot() ? change->set : pool_.newest().witnesses();
+}
+
+// W13
+bool Majority::has_reached_goal() const {
+  const auto is_done = [&](const Witness& witness) { return witness.progress >= goal_; };
+  return pool_.mismatch().empty() && pool_.majority(is_done) &&
+         pool_.majority_of(goal_ == Progress::voted ? arbitration_->replaced : wanted_set(), is_done);
+}
+
+void Majority::advance() {
+  using Outcome = ArbitrationResult::Outcome;
+  if (now_ < arbitration_->begins_at) return;
+  if (!std::exchange(arbitration_->has_begun, true)) start_over();
+  if (goal_ >= Progress::promised && (is_ballot_used_ || pool_.highest_promise() > ballot_)) {
+    ++arbitration_->retries;
+    start_over();
+  }
+  const bool has_reached = has_reached_goal();
+  if (has_reached || goal_ > Progress::read)
+    if (std::string why = claim().why_lost(*pool_.observation()); !why.empty())  // W3, W5
+      return finish(Outcome::lost, std::move(why));
+  if (!has_reached) {
+    if (now_ >= arbitration_->gives_up_at)
+      finish(Outcome::unreachable,
+             fmt::format("no majority of the witnesses is usable ({})",
+                         pool_.mismatch().empty() ? pool_.problems() : pool_.mismatch()));
+    return;
+  }
+  if (goal_ == Progress::voted) return finish(Outcome::won, "");
+  // Slow witnesses get the time limit for each step.
+  arbitration_->gives_up_at = now_ + arbitration_->request.time_limit;
+  if (goal_ == Progress::read) {
+    goal_ = Progress::taken;
+  } else if (goal_ == Progress::taken) {
+    goal_ = Progress::promised;
+    ballot_ = pool_.next_ballot();
+  } else {
+    goal_ = Progress::voted;
+    arbitration_->replaced = pool_.newest().witnesses();
+    vote_ = claim().succeed(pool_.newest());
+    *vote_.mutable_witnesses() = wanted_set();
+    vote_.set_ballot(ballot_);
+    vote_.set_promised(ballot_);
+    // Removed witnesses get this vote too.
+    if (!arbitration_->replaced.next().empty()) pool_.set_candidates(all_witnesses(arbitration_->replaced));
+    pool_.learn(vote_);
+  }
+}
+
+void Majority::finish(ArbitrationResult::Outcome outcome, std::string reason) {
+  ArbitrationResult result;
+  result.outcome = outcome;
+  result.epoch = Epoch{arbitration_->request.view.epoch()};
+  result.reason = std::move(reason);
+  result.contest = now_ - arbitration_->begins_at;
+  result.retries = arbitration_->retries;
+  result.retry_reason = "a witness had promised the ballot to another attempt";
+  arbitration_.reset();
+  if (outcome == ArbitrationResult::Outcome::won) {
+    is_in_regroup_ = false;
+    preempted_rivals_ = 0;
+    next_tick_ = now_ + disk_heartbeat_interval;
+    proven_at_ = pool_.majority_time(&Witness::proven_at);
+  } else {
+    start_over();
+  }
+  on_result_(result);
+}
+
+Progress Majority::goal_of(const Witness& witness) const {
+  const bool has_higher_promise = goal_ >= Progress::promised && witness.head.superblock.promised() > ballot_;
+  return !witness.is_used || has_higher_promise ? Progress::read : goal_;  // W2, W12
+}
+
+Instant Majority::next_job_at(const Witness& witness) const {
+  if (witness.is_busy || witness.device.empty()) return Instant::infinite();
+  if (witness.progress == Progress::none && !witness.failed_at.is_never()) {
+    const Duration pause_max = arbitration_  ? regroup_tick * (witness.queue.open ? 2 : 10)
+                               : has_votes() ? Witness::pause_max
+                                             : disk_heartbeat_interval;
+    return witness.failed_at + std::min(witness.pause, pause_max);
+  }
+  const bool is_periodic = witness.progress == Progress::read || witness.progress == Progress::voted;
+  return witness.progress < goal_of(witness) || (is_periodic && witness.is_due) ? now_ : Instant::infinite();
+}
+
+void Majority::start_jobs() {
+  for (Witness& witness : pool_.slots()) {
+    if (now_ < next_job_at(witness)) continue;
+    witness.is_busy = true;
+    witness.queue.push([this, witness = &witness] { return job(witness); });
+  }
+}
+
+void Majority::on_time(Instant now) {
+  now_ = now;
+  if (arbitration_) advance();
+  if (on_resigned_ && (has_votes() || now >= resigns_until_)) observe();
+  if (now >= next_tick_) {
+    next_tick_ = now + (goal_ == Progress::voted ? disk_heartbeat_interval : watch_interval);
+    for (Witness& witness : pool_.slots()) witness.is_due = true;
+  }
+  start_jobs();
+}
+
+Instant Majority::next_deadline() const {
+  Instant next = next_tick_;
+  if (arbitration_)
+    next = std::min(next, arbitration_->has_begun ? arbitration_->gives_up_at : arbitration_->begins_at);
+  for (const Witness& witness : pool_.slots()) next = std::min(next, next_job_at(witness));
+  return next;
+}
+
+}  // namespace holdfast::core
