@@ -95,6 +95,7 @@ part_simulation() {
   build/release/bin/holdfast-sim --seed 7000 --count 50 --fencing
   build/release/bin/holdfast-sim --seed 7500 --count 300 --mirror
   build/release/bin/holdfast-sim --seed 8000 --count 100 --nvme
+  build/release/bin/holdfast-sim --seed 8500 --count 300 --witnesses
 }
 
 # run_cluster_tests MARKERS [FILE...]

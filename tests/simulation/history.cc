@@ -1,5 +1,6 @@
 #include "simulation/history.h"
 #include "simulation/procedures.h"
+#include "simulation/witness_history.h"
 
 #include <algorithm>
 
@@ -127,6 +128,9 @@ class PlannedHistory final : public Driver {
       run_procedure(world_, administrator, plan_.world.seed);
       world_.heal();
       if (auto verdict = settle(world_); !verdict.empty()) world_.fail("after a procedure: " + verdict);
+    } else if (plan_.world.has_witnesses) {
+      if (auto violation = check_witnesses(world_, plan_.world.seed); !violation.empty())
+        world_.fail(violation);
     } else if (plan_.world.seed % 8 == 0) {
       if (auto verdict = move_to_a_joiner(world_); !verdict.empty()) world_.fail(verdict);
     }

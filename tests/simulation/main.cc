@@ -21,6 +21,7 @@
 #include "simulation/policy_history.h"
 #include "simulation/relations_history.h"
 #include "simulation/scenario.h"
+#include "simulation/witness_history.h"
 
 using namespace holdfast;
 using namespace holdfast::sim;
@@ -143,7 +144,7 @@ int main(int argc, char** argv) {
   bool update = false, conforms = false, conforming = false, administrator = false, policy = false,
        daily = false, network = false, relations = false, fencing = false, nvme = false, mirror = false;
   std::vector<std::string> scenarios;
-  bool mixed = false;
+  bool mixed = false, witnesses = false;
   std::string script_file, expected;
   app.add_option("--seed", seed, "the first seed");
   app.add_option("--count", count, "how many histories");
@@ -181,6 +182,10 @@ int main(int argc, char** argv) {
   app.add_flag("--mirror", mirror, "Check the data of a mirror during failures of halves, nodes and rooms")
       ->excludes("--conform", "--administrator", "--policy", "--daily", "--network", "--relations",
                  "--fencing", "--nvme", "--mixed", "--twice");
+  app.add_flag("--witnesses", witnesses,
+               "Check three and five witnesses during faults and changes of the set")
+      ->excludes("--conform", "--administrator", "--policy", "--daily", "--network", "--relations",
+                 "--fencing", "--nvme", "--mixed", "--mirror");
   app.add_option("--script", script_file, "Play this mixed history")
       ->check(CLI::ExistingFile)
       ->excludes("--count");
@@ -229,7 +234,9 @@ int main(int argc, char** argv) {
                         : relations    ? play_relations_history
                         : policy       ? play_policy_history
                                        : nullptr;
-    Plan plan = mixed || preset != nullptr ? Plan() : random_plan(s, nodes);
+    Plan plan = mixed || preset != nullptr ? Plan()
+                : witnesses                ? witness_plan(s, nodes)
+                                           : random_plan(s, nodes);
     if (network && !only_network) add_network_faults(&plan);
     if (nvme) use_nvme(&plan);
     if (administrator) add_administrator(&plan);

@@ -457,7 +457,8 @@ class MixedHistory final : public Driver {
 
   void pause_array(int ms) {
     begin_event(false);
-    for (const char* target : {"quorum", "1", "2"}) (void)world_.act(fmt::format("freeze {} {}", target, ms));
+    for (const char* target : {is_in("witnesses", script_.equipment) ? "witnesses" : "quorum", "1", "2"})
+      (void)world_.act(fmt::format("freeze {} {}", target, ms));
     const Duration length = Duration::milliseconds(ms);
     array_returns_ = std::max(array_returns_, now() + length);
     // The nodes wait out a pause that they share, but only if no configured node is missing.
@@ -466,6 +467,14 @@ class MixedHistory final : public Driver {
                           }) == services_.configured_nodes();
     const Duration tolerated = is_whole && phase_.events == 1 ? Duration::seconds(290) : harmless_pause;
     if (length > tolerated || phase_.has_fault) disturb_until(array_returns_ + Duration::seconds(10));
+  }
+
+  // A minority must not disturb any service, so no rule makes an exception for this fault.
+  void pause_witness(int ms) {
+    const auto devices = world_.witness_devices();
+    if (devices.size() < 3 || now() < witness_returns_) return;
+    witness_returns_ = now() + Duration::milliseconds(ms) + Duration::seconds(5);
+    (void)world_.act(fmt::format("freeze {} {}", devices[static_cast<size_t>(ms) % devices.size()], ms));
   }
 
   void begin_storm() {
@@ -531,6 +540,7 @@ class MixedHistory final : public Driver {
       return set_broken(number, rest_of_line, verb == "cannot-start");
     }
     if (verb == "pause-array") return pause_array(number);
+    if (verb == "pause-witness") return pause_witness(number);
     if (verb == "storm") return begin_storm();
     if (verb == "heal") return heal();
     if (verb == "finish") return finish();
@@ -583,7 +593,7 @@ class MixedHistory final : public Driver {
   std::map<std::string, uint64_t> generations_;
   Instant moves_counted_since_;
   int counted_events_ = 0;
-  Instant quiet_since_, next_start_, array_returns_, disturbed_until_;
+  Instant quiet_since_, next_start_, array_returns_, witness_returns_, disturbed_until_;
 };
 
 }  // namespace

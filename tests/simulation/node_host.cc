@@ -91,9 +91,9 @@ Status NodeHost::start_incarnation(FailedStopsByDirectory left) {
   deadline_ = scheduled_ = Instant::infinite();
   incarnation_ = machine_.random.next() | 1;
   program_ = std::make_unique<Process>(time_, machine_);
-  const auto pending = std::make_shared<PendingWrites>();
-  disk_ = attach(1, pending);
-  successor_disk_ = attach(2, pending);
+  pending_writes_ = std::make_shared<PendingWrites>();
+  for (const uint8_t slot : {core::first_slot, core::successor_slot})
+    disks_[slot] = attach(slot + 1U, pending_writes_);
   auto adopted = monitors_.find_adoptable_monitors();
   if (!adopted.empty())
     grant_ = monitors_.grant_of_survivors();
@@ -157,8 +157,7 @@ void NodeHost::destroy_incarnation() {
   dead_ = false;
   monitors_.serve(nullptr, nullptr);
   program_.reset();
-  disk_ = {};
-  successor_disk_ = {};
+  disks_.clear();
   grant_.reset();
 }
 
@@ -368,7 +367,8 @@ void NodeHost::set_gates(const core::GateLease& lease) {
 }
 
 void NodeHost::execute(const core::LunOp& op) {
-  const Disk& disk = op.slot == core::successor_slot ? successor_disk_ : disk_;
+  Disk& disk = disks_[op.slot];
+  if (!disk.executor) disk = attach(op.slot + 1U, pending_writes_);
   disk.lane->post([this, op = op, executor = disk.executor, process = process_] {
     core::LunResult result = executor->run(op);
     // Later: what the step does may end the life that this belongs to.

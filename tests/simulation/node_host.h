@@ -188,7 +188,8 @@ class NodeHost final : public Endpoint,
   // These belong to one incarnation.
   uint64_t incarnation_ = 0;
   std::unique_ptr<Process> program_;
-  Disk disk_, successor_disk_;
+  std::map<uint8_t, Disk> disks_;  // by slot
+  std::shared_ptr<PendingWrites> pending_writes_;
   std::shared_ptr<GrantDescriptor> grant_;
   std::unique_ptr<NodeRuntime> runtime_;
   std::set<int> peers_;

@@ -20,6 +20,15 @@ std::string QuorumWatch::landed(const LogicalUnit::Write& write) {
   if (!superblock) return "";  // it went astray
   // Whether or not a write of the last owner happens to be in flight: few histories have one just then.
   if (write.unfenced) return "I2: " + who + " wrote a superblock before the earlier writes were aborted";
+  if (superblock->ballot() > 0) {  // Among witnesses, the promise takes the place of the epoch (W2).
+    if (superblock->witness_id() == witness_id_ && superblock->promised() < promised_)
+      return fmt::format("I1: {} wrote ballot {} after a promise for {}", who, superblock->promised(),
+                         promised_);
+    witness_id_ = superblock->witness_id();
+    promised_ = superblock->promised();
+    owner_ = superblock->ballot() == promised_ ? write.by : "";
+    return "";
+  }
   const bool continues = write.by == owner_;
   if (superblock->epoch() < epoch_ || (superblock->epoch() == epoch_ && !continues))
     return "I1: " + who + " wrote the superblock of epoch " + std::to_string(superblock->epoch()) +

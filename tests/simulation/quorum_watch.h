@@ -19,6 +19,7 @@ class QuorumWatch {
 
  private:
   uint64_t epoch_ = 1;
+  uint64_t witness_id_ = 0, promised_ = 0;
   std::string owner_;  // signature; "" = nobody since the LUN was formatted
 };
 

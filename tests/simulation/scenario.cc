@@ -137,6 +137,8 @@ class Play {
         config_.disk_kind->abort = TargetKind::Abort::missing;
       else if (name == "target" && value == "gateways")
         config_.disk_kind->separate_gateways = true;
+      else if (name == "witnesses")
+        config_.has_witnesses = value == "1";
       else if (name == "level")
         config_.level = static_cast<uint32_t>(atoi(value.c_str()));
       else if (name == "nexus")

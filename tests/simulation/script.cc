@@ -21,6 +21,7 @@ WorldConfig world_of(const Script& script) {
   if (has("clients")) world.client_network = world.networks == 2 && script.seed % 2 == 0 ? 0 : world.networks;
   if (has("watchdogs")) world.watchdogs = world.nodes;
   world.administrator = has("administrator");
+  world.has_witnesses = has("witnesses");
   world.conformance.on = has("model");
   return world;
 }
@@ -42,8 +43,8 @@ Result<Script> parse_script(const std::string& text) {
       script.nodes > 64)
     return fail(ErrorCode::invalid_argument,
                 "Cannot read the script: its first step is not 'world SEED NODES'");
-  constexpr std::string_view known[] = {"random-hardware", "nvme",          "clients",
-                                        "watchdogs",       "administrator", "model"};
+  constexpr std::string_view known[] = {"random-hardware", "nvme",  "clients",  "watchdogs",
+                                        "administrator",   "model", "witnesses"};
   while (words >> word) {
     if (!is_in(word, known))
       return fail(ErrorCode::invalid_argument,

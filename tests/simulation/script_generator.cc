@@ -7,6 +7,7 @@
 #include "simulation/driver.h"
 #include "simulation/network_history.h"
 #include "simulation/script.h"
+#include "simulation/witness_history.h"
 
 namespace holdfast::sim {
 namespace {
@@ -49,6 +50,10 @@ class Generator {
     for (size_t i = 0; i < features_.size(); ++i) features_[i] = random_.chance(45);
     choose_events();
     set_up();
+    if (has("witnesses")) {
+      change_witnesses();
+      rest();
+    }
     for (int rounds = 4 + below(7); rounds > 0; --rounds) {
       random_event();
       if (has(Feature::overlaps) && random_.chance(30))
@@ -112,6 +117,9 @@ class Generator {
     choose("administrator", true, 20);
     // The protocol model has neither NVMe nor rebuilds of the quorum LUN.
     choose("model", !has("nvme") && !has("administrator"), 50);
+    // The rebuilds and rollbacks of the administrator concern one LUN.
+    if (!has("model") && !has("administrator") && script_.seed % 3 != 0)
+      script_.equipment.insert("witnesses");
     world_ = world_of(script_);
   }
 
@@ -136,6 +144,8 @@ class Generator {
                                           {&Generator::move_quorum, true},
                                           {&Generator::pause_array, true},
                                           {&Generator::storm, true},
+                                          {&Generator::change_witnesses, has("witnesses")},
+                                          {&Generator::pause_witness, has("witnesses")},
                                           {&Generator::fail_health_program, has("clients")},
                                           {&Generator::lose_link, has("clients")},
                                           {&Generator::fail_stop, has("watchdogs")}};
@@ -427,6 +437,16 @@ class Generator {
   }
 
   void move_quorum() { command(fmt::format("QUORUM_MOVE - n{}", any_node())); }
+
+  void change_witnesses() {
+    const int count = one_of({3, 3, 5});
+    command(random_witness_command(random_, count, 0));
+  }
+
+  void pause_witness() {
+    add("pause-witness", below(40'000));
+    if (random_.chance(70)) random_event();
+  }
 
   void pause_array() {
     add("pause-array", one_of({2000, 15'000, 70'000, 330'000}));

@@ -43,7 +43,10 @@ class Target {
   static constexpr uint32_t ports_of_path = 1000;
   std::set<int> cut;
   std::set<std::pair<int, uint32_t>> cut_paths;
-  bool reaches(int node, uint32_t path) const { return !cut.count(node) && !cut_paths.count({node, path}); }
+  std::function<bool(int node)> has_route;  // set if the target runs on a node
+  bool reaches(int node, uint32_t path) const {
+    return !cut.count(node) && !cut_paths.count({node, path}) && (!has_route || has_route(node));
+  }
 
   void freeze() { frozen_ = true; }
   void thaw();

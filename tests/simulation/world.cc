@@ -21,7 +21,6 @@ namespace holdfast::sim {
 namespace {
 
 constexpr uint64_t data_disk_bytes = 1024 * 1024;
-constexpr const char* second_quorum_device = "/dev/second";
 constexpr Duration tick_pace = Duration::milliseconds(100);
 constexpr std::string_view address_prefix = "address ";  // of what a machine is active with
 // After a resume: one lifetime of an address.
@@ -64,7 +63,8 @@ World::World(const WorldConfig& config)
   }
   checker_.epoch_on_lun = [this] {
     uint64_t newest = 0;
-    for (const Quorum* quorum : {&quorum_, &second_quorum_}) {
+    for (const auto& [ballot, vote] : votes_) newest = std::max(newest, std::get<0>(vote));
+    for (const Quorum* quorum : quorums_) {
       const auto head = core::decode_superblocks(quorum->target->lun.peek(0, core::head_bytes));
       if (head.valid) newest = std::max(newest, head.superblock.epoch());
     }
@@ -81,7 +81,8 @@ World::World(const WorldConfig& config)
         time_, *machines_.back(), *network_,
         [this](const std::string& device) -> Target& {
           if (device == "/dev/spare") return *spare_;
-          return device == second_quorum_device ? *second_quorum_.target : *quorum_.target;
+          const Quorum* named = quorum_named(device);
+          return *(named == nullptr ? quorum_ : *named).target;
         },
         static_cast<Dependencies&>(*this), static_cast<ServiceObserver&>(*this), resource_faults_,
         config.known.count(id) ? config.known.at(id) : known));
@@ -100,6 +101,7 @@ World::World(const WorldConfig& config)
     uplinks_.emplace(
         time_, *network_, [this](int node) -> NodeHost& { return service(node); }, config.nodes,
         config.client_network, config.seed);
+  if (config.has_witnesses) make_witnesses();
   tick();
 }
 
@@ -110,12 +112,14 @@ void World::make_quorum(Quorum& quorum, uint64_t seed) {
   quorum.target->lun.on_landed = [this, &quorum](const LogicalUnit::Write& write) {
     if (damaged_) return;  // what went astray is nobody's
     if (auto why = quorum.watch.landed(write); !why.empty()) checker_.broken(why);
+    if (config_.has_witnesses && write.offset_bytes < core::disk_heartbeat_offset_bytes) check_vote(quorum);
   };
+  quorums_.push_back(&quorum);
 }
 
 bool World::reserve_if_idle(Target& target) {
   if (!target.lun.holder_key().is_none() || !target.lun.flying().empty()) return false;
-  const bool quorum = &target == quorum_.target.get() || &target == second_quorum_.target.get();
+  const bool quorum = is_quorum(target);
   const bool nvme_disk = !quorum && target.lun.kind().is_nvme();
   const auto idle = ReservationKey::make(cluster_tag("c1"), 0, NodeId{1});
   target.lun.reserve_idle(nvme_disk ? nvme::with_writes(idle, nvme::Writes::none) : idle,
@@ -128,7 +132,7 @@ void World::tick() {
   // On storage without a reset, the administrator reserves each LUN that has lost its reservation.
   const bool lacks_reset = !config_.kind.has_reset || !config_.disk_kind.value_or(config_.kind).has_reset;
   if (lacks_reset && (config_.reserves_by_itself || healed_) && random_.below(stale_after_ticks) == 0) {
-    for (Quorum* quorum : {&quorum_, &second_quorum_})
+    for (Quorum* quorum : quorums_)
       if (!config_.kind.has_reset) reserve_if_idle(*quorum->target);
     for (auto& disk : disks_)
       if (disk->boots() > 0 && !disk->lun.kind().has_reset) reserve_if_idle(*disk);
@@ -136,8 +140,7 @@ void World::tick() {
   }
   network_->tick();
   if (random_.below(stale_after_ticks) == 0) {
-    quorum_.target->remember();
-    second_quorum_.target->remember();
+    for (Quorum* quorum : quorums_) quorum->target->remember();
     for (auto& disk : disks_) disk->remember();
   }
   time_.after(tick_pace, [this] { tick(); });
@@ -375,6 +378,7 @@ void World::before_step(int node, const core::Event& event) {
 }
 
 void World::stepped(int node, const core::Event& event, const core::Output& output) {
+  if (output.new_epoch) check_win(node, *service(node).core());
   conformance_.stepped(node, event, output, *services_[static_cast<size_t>(node)]->core());
 }
 
@@ -455,6 +459,7 @@ bool World::act(const std::string& line) {
   std::string verb;
   words >> verb;
   say("> " + line);
+  if (config_.has_witnesses && act_on_witnesses(line)) return true;
   return act_on_node(verb, words) || act_on_network(verb, words) || act_on_disk(verb, words) ||
          (uplinks_ && uplinks_->act(verb, words)) || (power_switch_ && power_switch_->act(verb, words)) ||
          act_as_administrator(verb, words);
@@ -494,6 +499,8 @@ bool World::act_on_node(const std::string& verb, std::istream& words) {
     if (verb == "panic") s.last_gasp();
     s.power_lost();
     m.power_off();
+    if (Quorum* witness = quorum_named("node:n" + number(node)))
+      witness->target->restart(Target::Memory::kept);
   } else if (verb == "power-on") {
     m.power_on();
   } else if (verb == "stop") {
@@ -608,6 +615,7 @@ Target* World::target(const std::string& name) {
                         (first.copy_of().empty() || !head(second_quorum_).moved_to().empty());
     return (counts ? quorum_ : second_quorum_).target.get();
   }
+  if (Quorum* named = quorum_named(name)) return named->target.get();
   if (name == "quorum-1") return quorum_.target.get();
   if (name == "quorum-2") return second_quorum_.target.get();
   const int d = atoi(name.c_str());
@@ -873,7 +881,9 @@ void World::heal() {
   if (power_switch_) power_switch_->heal();
   act("heal-network");
   healed_ = true;
-  for (const std::string name : {"quorum-1", "quorum-2", "1", "2", "3", "4"})
+  std::vector<std::string> names{"quorum-1", "quorum-2", "1", "2", "3", "4"};
+  for (const auto& [device, quorum] : witnesses_) names.push_back(device);
+  for (const std::string& name : names)
     if (Target* t = target(name)) {
       t->thaw();
       t->cut.clear();

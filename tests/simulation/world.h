@@ -23,6 +23,8 @@
 
 namespace holdfast::sim {
 
+inline constexpr int spare_witnesses = 5;
+
 struct WorldConfig {
   uint64_t seed = 1;
   int nodes = 3;   // machines
@@ -40,6 +42,7 @@ struct WorldConfig {
   bool reserves_by_itself = true;  // the administrator runs 'holdfast disk reserve' without a scripted step
   bool kernel_quorum = false;      // the quorum LUN is a disk of the kernels, not one of libiscsi
   int quorum_paths = 1;
+  bool has_witnesses = false;  // the blank devices /dev/w1… and node:n1… exist
   bool administrator = false;  // see administrator.h
   bool keep_log = false;
   bool live = false;                   // and print it as it grows, for a history that does not end
@@ -82,6 +85,11 @@ class World final : private Witness, private Dependencies, private ServiceObserv
     damaged_ = true;
     checker_.history_may_end();
   }
+
+  // The witnesses in the newest superblock on any device.
+  std::vector<std::string> witness_devices() const;
+  // "" = each witness has all checkpointed files. A member must exist.
+  std::string missing_files();
 
   // Everything is repaired and started.
   void heal();
@@ -126,7 +134,18 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   struct Quorum {
     std::unique_ptr<Target> target;
     QuorumWatch watch;
+    std::map<uint64_t, std::string> snapshot;  // by offset
   };
+  // world_disasters.cc
+  static std::map<uint64_t, std::string> written_parts(const LogicalUnit& lun);
+  static void restore_snapshot(Quorum& quorum);
+  // world_witnesses.cc
+  void make_witnesses();
+  Quorum* quorum_named(const std::string& device);
+  bool is_quorum(const Target& target) const;
+  bool act_on_witnesses(const std::string& line);
+  void check_vote(const Quorum& quorum);
+  void check_win(int node, const core::Core& core);
   // Witness
   void active_changed(int node, const std::string& what, bool active) override;
   using TakenFrom = std::map<int, std::set<int>>;  // who still answers, and who took it meanwhile
@@ -187,10 +206,14 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   Conformance conformance_;
   ResourceFaults resource_faults_;
   Quorum quorum_, second_quorum_;
-  std::unique_ptr<Target> spare_;  // a blank LUN: /dev/spare, naa.6100
+  std::map<std::string, Quorum> witnesses_;  // by device
+  std::vector<Quorum*> quorums_;             // all of the above
+  std::map<uint64_t, std::tuple<uint64_t, uint32_t, uint64_t>>
+      votes_;                                      // by ballot: epoch, owner, version of the set
+  std::map<uint64_t, std::set<uint64_t>> voters_;  // by ballot
+  std::unique_ptr<Target> spare_;                  // a blank LUN: /dev/spare, naa.6100
   Quorum* snapshot_of_ = nullptr;
-  std::map<uint64_t, std::string> snapshot_;  // by offset
-  std::set<std::string> discarded_;           // keys of acknowledged updates that the last rebuild left out
+  std::set<std::string> discarded_;  // keys of acknowledged updates that the last rebuild left out
   std::vector<std::unique_ptr<Target>> disks_;
   std::map<const Target*, std::string> disk_of_;  // the resource that acquired it last
   std::map<const Target*, std::string> group_of_disk_;

@@ -6,9 +6,8 @@
 #include "simulation/world.h"
 
 namespace holdfast::sim {
-namespace {
 
-std::map<uint64_t, std::string> written_parts(const LogicalUnit& lun) {
+std::map<uint64_t, std::string> World::written_parts(const LogicalUnit& lun) {
   constexpr uint64_t size = 65536;
   std::map<uint64_t, std::string> parts;
   for (uint64_t offset = 0; offset < lun.bytes(); offset += size)
@@ -16,21 +15,24 @@ std::map<uint64_t, std::string> written_parts(const LogicalUnit& lun) {
   return parts;
 }
 
-}  // namespace
+void World::restore_snapshot(Quorum& quorum) {
+  quorum.target->restart(Target::Memory::kept, false);
+  LogicalUnit& lun = quorum.target->lun;
+  for (const auto& [offset, data] : written_parts(lun))
+    lun.poke(offset,
+             quorum.snapshot.contains(offset) ? quorum.snapshot[offset] : std::string(data.size(), '\0'));
+  quorum.watch = {};
+}
 
 void World::snapshot_quorum() {
   snapshot_of_ = target("quorum") == quorum_.target.get() ? &quorum_ : &second_quorum_;
-  snapshot_ = written_parts(snapshot_of_->target->lun);
+  snapshot_of_->snapshot = written_parts(snapshot_of_->target->lun);
 }
 
 void World::roll_back_quorum() {
   if (snapshot_of_ == nullptr || snapshot_of_->target.get() != target("quorum")) return;
   say("> the array rolls the quorum LUN back");
-  snapshot_of_->target->restart(Target::Memory::kept, false);
-  LogicalUnit& lun = snapshot_of_->target->lun;
-  for (const auto& [offset, data] : written_parts(lun))
-    lun.poke(offset, snapshot_.contains(offset) ? snapshot_[offset] : std::string(data.size(), '\0'));
-  snapshot_of_->watch = {};
+  restore_snapshot(*snapshot_of_);
   checker_.restart_history();
 }
 

@@ -13,7 +13,7 @@ constexpr Duration administrator_delay = Duration::seconds(35);
 bool World::confirm_if_idle(Target& target) {
   const ReservationKey holder = target.lun.holder_key();
   if (!target.lun.kind().is_nvme() || holder.is_none() || !target.lun.flying().empty()) return false;
-  const bool quorum = &target == quorum_.target.get() || &target == second_quorum_.target.get();
+  const bool quorum = is_quorum(target);
   say("> holdfast disk reserve");
   target.lun.give_away();
   target.lun.reserve_idle(quorum ? ReservationKey::make(holder.tag(), 0, NodeId{1})
@@ -38,11 +38,16 @@ void World::confirm_stuck_disks() {
     const nvme::Writes writes = nvme::writes_in_flight(disk->lun.holder_key());
     watch(*disk, writes == nvme::Writes::unknown || (writes == nvme::Writes::of_holder && is_unused));
   }
+  const auto is_awaited = [this](const Quorum* quorum) {
+    return wisest() == nullptr ||
+           std::ranges::any_of(wisest()->tree().get("cluster", core::cluster::FailedWitnesses),
+                               [&](const auto& device) { return quorum_named(device) == quorum; });
+  };
   // A node may be stuck at the former quorum LUN, which leads it to the present one.
-  for (const Quorum* quorum : {&quorum_, &second_quorum_})
+  for (const Quorum* quorum : quorums_)
     watch(*quorum->target,
           nvme::writes_in_flight(quorum->target->lun.holder_key()) == nvme::Writes::unknown ||
-              (config_.kind.nvme == TargetKind::Nvme::fixed_host_ids && any_member() == 0));
+              (config_.kind.nvme == TargetKind::Nvme::fixed_host_ids && is_awaited(quorum)));
 }
 
 }  // namespace holdfast::sim
