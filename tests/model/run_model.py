@@ -1,10 +1,12 @@
 #!/usr/bin/python3
-"""Checks the model of quorum, membership and one update with Spin, exhaustively within the bounds of each run.
+"""Checks the models of quorum, membership, updates and witnesses with Spin, exhaustively within the bounds of each run.
 
     run_model.py --quick      the runs that belong to every change (default)
     run_model.py --full       all runs
     run_model.py --mutants    breaks the protocol in one place at a time; every one must be found
     run_model.py --only NAME  one run or mutant, and the trail when it fails
+
+Add --witnesses to skip the model of a single LUN.
 
 A search that was cut (depth, memory, time) counts as an error. Exit status 0: everything is as it must be.
 """
@@ -20,17 +22,16 @@ import sys
 import tempfile
 import time
 
-from runs import FULL, MUTANTS, QUICK, Run
+from runs import FULL, GOALS, MUTANTS, QUICK, Run
 
 HERE = pathlib.Path(__file__).resolve().parent
-MODEL = HERE / "quorum.pml"
 DEPTH = 10_000
 MEMORY_MB = 11_000
 
 
 @dataclasses.dataclass
 class Found:
-    verdict: str  # "holds", "violated" or why the search says nothing
+    verdict: str  # "holds", "violated", "reached" or why the search says nothing
     states: float = 0
     depth: int = 0
     seconds: float = 0
@@ -51,14 +52,15 @@ def number(pattern: str, text: str) -> float:
 
 
 def trail(run: Run, cwd: str) -> str:
-    text = subprocess.run(["spin", *run.defines, "-k", "quorum.pml.trail", "-t", "-p", "-g", str(MODEL)], cwd=cwd,
+    model = HERE / run.model
+    text = subprocess.run(["spin", *run.defines, "-k", f"{model.name}.trail", "-t", "-p", "-g", "-w", str(model)], cwd=cwd,
                           capture_output=True, text=True).stdout
     return steps(text)
 
 
 def steps(text: str) -> str:
     """One line a step: who, and which variables have other values afterwards."""
-    scratch = {"i", "j", "e_", "p_", "bits", "ok", "nominee_"}
+    scratch = {"i", "j", "e_", "p_", "bits", "ok", "nominee_", "device", "pass", "unreached"}
     known: dict[str, str] = {}
     lines: list[str] = []
     at, who, changed = "", "", dict[str, str]()
@@ -87,8 +89,8 @@ def steps(text: str) -> str:
 def check(run: Run, want_trail: bool) -> Found:
     begun = time.monotonic()
     with tempfile.TemporaryDirectory(prefix="holdfast-model-") as cwd:
-        call("spin", *run.defines, "-a", str(MODEL), cwd=cwd, seconds=120)
-        call("gcc", "-O2", "-w", "-DSAFETY", "-DNOFAIR", "-DSPACE", f"-DMEMLIM={MEMORY_MB}", "-DVECTORSZ=512", "-o", "pan",
+        call("spin", *run.defines, "-a", str(HERE / run.model), cwd=cwd, seconds=120)
+        call("gcc", f"-O{run.optimization}", "-w", "-DSAFETY", "-DNOFAIR", "-DSPACE", f"-DMEMLIM={MEMORY_MB}", "-DVECTORSZ=512", "-o", "pan",
              "pan.c", cwd=cwd, seconds=300)
         try:
             out = call("./pan", f"-m{DEPTH}", f"-w{run.hash_bits}", cwd=cwd, seconds=run.seconds_max)
@@ -100,6 +102,8 @@ def check(run: Run, want_trail: bool) -> Found:
             found.verdict = "violated"
             if what := re.search(r"assertion violated (.*) \(at depth \d+\)", out):
                 found.detail = what.group(1)
+                if found.detail == "unreached":
+                    found.verdict = "reached"
             else:
                 found.verdict = "pan: " + " ".join(out.split()[:12])
             if want_trail:
@@ -125,19 +129,23 @@ def main() -> int:
     which.add_argument("--full", action="store_true")
     which.add_argument("--mutants", action="store_true")
     which.add_argument("--only")
+    parser.add_argument("--witnesses", action="store_true")
     args = parser.parse_args()
     if args.only:
-        runs = [r for r in FULL + QUICK + MUTANTS if r.name == args.only]
+        runs = [r for r in FULL + QUICK + MUTANTS if r.name == args.only][:1]
         if not runs:
             parser.error("no such run: " + args.only + "; there are " + " ".join(r.name for r in FULL + QUICK + MUTANTS))
     else:
         runs = FULL if args.full else MUTANTS if args.mutants else QUICK
+        if args.witnesses:
+            runs = [r for r in runs if r.model.startswith("witnesses/")]
 
     failed = check_steps()
     print(f"{'run':22} {'states':>11} {'depth':>6} {'s':>6} {'MB':>6}  verdict", flush=True)
     for run in runs:
-        found = check(run, want_trail=bool(args.only) or run not in MUTANTS)
-        right = found.verdict == ("violated" if run in MUTANTS else "holds")
+        expected = "violated" if run in MUTANTS else "reached" if run in GOALS else "holds"
+        found = check(run, want_trail=bool(args.only) or expected == "holds")
+        right = found.verdict == expected
         failed += not right
         verdict = found.verdict if right else "WRONG: " + found.verdict
         print(f"{run.name:22} {found.states:11.0f} {found.depth:6} {found.seconds:6.0f} {found.memory_mb:6.0f}  {verdict}"
