@@ -342,9 +342,10 @@ class Cluster:
     node_type = Node
 
     def __init__(self, nodes: int, start: bool = True, builds: dict[int, pathlib.Path] | None = None, plugins: list[str] | None = None,
-                 control_groups: bool = False, journals: bool = False, second_portal: bool = False):
+                 control_groups: bool = False, journals: bool = False, second_portal: bool = False, target: bool = True):
         """`plugins`: folders of resource types beside those of the build. `control_groups`: each service has its own, as on a real machine.
-        `journals`: each node has its own, and its own /srv. `second_portal`: the quorum LUN is reached on network b as well."""
+        `journals`: each node has its own, and its own /srv. `second_portal`: the quorum LUN is reached on network b as well.
+        `target`: start tgtd."""
         self.prefix = f"hf{secrets.token_hex(4)}"
         self.switch = f"{self.prefix}-sw"
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-cluster-"))
@@ -353,6 +354,7 @@ class Cluster:
         self.count, self.start_now, self.builds, self.plugins = nodes, start, builds or {}, plugins or []
         self.failed, self.control_groups, self.journals = False, control_groups, journals
         self.second_portal = "10.99.2.254" if second_portal else ""
+        self.has_target = target
 
     def __enter__(self) -> "Cluster":
         try:
@@ -377,8 +379,9 @@ class Cluster:
             ip_in(self.switch, "link", "add", f"br-{net}", "type", "bridge")
             ip_in(self.switch, "link", "set", "dev", f"br-{net}", "up")
             ip_in(self.switch, "addr", "add", f"10.99.{i + 1}.254/24", "dev", f"br-{net}")
-        self.target = Target(self.switch, "10.99.3.254", self.folder, second=self.second_portal)
-        self.target.start()
+        if self.has_target:
+            self.target = Target(self.switch, "10.99.3.254", self.folder, second=self.second_portal)
+            self.target.start()
         for number in range(1, self.count + 1):
             self.nodes.append(self.node_type(self, number, self.builds.get(number)))
             if self.journals:
@@ -386,10 +389,13 @@ class Cluster:
         if self.start_now:
             self.form()
 
+    def quorum_options(self) -> list[str]:
+        return ["--quorum", self.target.url]
+
     def form(self) -> None:
         first = self.nodes[0]
         first.exec(str(first.build / "bin/holdfast"), "cluster", "create", "--name", "test", "--node", first.name,
-                   "--address", f"a={first.address['a']}", "--address", f"b={first.address['b']}", "--quorum", self.target.url,
+                   "--address", f"a={first.address['a']}", "--address", f"b={first.address['b']}", *self.quorum_options(),
                    "--dir", str(first.folder / "etc"), "--no-start")
         self.start_and_join()
 
