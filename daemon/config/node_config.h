@@ -44,6 +44,7 @@ struct NodeConfig {
     std::string
         initiator_name;  // iSCSI only; differs between nodes, never changes (registrations belong to it)
     std::vector<std::string> witnesses;  // further devices to look at; the superblock says which count
+    std::string credentials;             // the login for iSCSI witnesses, unless `device` has a login
   } quorum;
 
   struct Watchdog {

@@ -6,6 +6,7 @@
 #include "base/text/nearest.h"
 #include "base/text/plain_name.h"
 #include "base/time/time_units.h"
+#include "base/witness_name.h"
 #include "config/node_config.h"
 #include "config/toml.h"
 
@@ -252,21 +253,30 @@ void read_peers(Reader& r, const toml::table& root, NodeConfig& c) {
 void read_quorum(Reader& r, const toml::table& root, NodeConfig& c) {
   auto* t = r.section(root, "quorum", true);
   if (!t) return;
-  r.only_known(*t, "quorum", {"kind", "device", "initiator_name"});
+  r.only_known(*t, "quorum", {"kind", "device", "initiator_name", "witnesses", "credentials"});
   auto& q = c.quorum;
   q.kind = r.text(*t, "kind", "", true);
   q.device = r.text(*t, "device", "", true);
   q.initiator_name = r.text(*t, "initiator_name", "", false);
+  q.witnesses = r.texts(*t, "witnesses", {}, false);
+  q.credentials = r.text(*t, "credentials", "", false);
+  for (const auto& device : q.witnesses)
+    if (!(is_lun_url(device) || is_file_witness(device) || device.starts_with("/dev/")) ||
+        shown_device(device) != device)
+      r.reject(t->get("witnesses"), fmt::format("'{}' is not the name of a witness", shown_device(device)),
+               "Use node:NAME, witness://…, /dev/disk/by-id/…, or an iSCSI URL without a login");
+  if (!q.credentials.empty() && !starts_with_login(q.credentials))
+    r.reject(t->get("credentials"), "option 'credentials' is not an iSCSI login", "Write USER%PASSWORD");
   bool iscsi = q.device.rfind("iscsi://", 0) == 0;
   if (q.kind == "local") {
     r.absolute(*t, "device", q.device);
   } else if (q.kind == "lun") {
-    if (!iscsi && q.device.rfind("/dev/", 0) != 0)
+    if (!iscsi && !is_file_witness(q.device) && q.device.rfind("/dev/", 0) != 0)
       r.reject(t->get("device"),
                fmt::format("quorum device '{}' is neither an iSCSI URL nor a path in /dev",
                            shown_device(q.device)),
                "Use iscsi://ADDRESS:3260/TARGET/LUN, or /dev/disk/by-id/… for a disk that the kernel has "
-               "attached");
+               "attached. For a file witness, use node:NAME or witness://…");
     if (iscsi && q.initiator_name.empty())
       r.reject(t, "option 'initiator_name' is missing, but an iSCSI quorum LUN requires it",
                fmt::format("Set it to the iSCSI initiator name of this node, such as {}",

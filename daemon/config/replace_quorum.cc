@@ -4,6 +4,7 @@
 
 #include "base/disk_identity.h"
 #include "base/io/user_file.h"
+#include "base/witness_name.h"
 #include "config/node_config.h"
 #include "config/toml_text.h"
 
@@ -23,26 +24,47 @@ bool assigns(std::string_view line, std::string_view name) {
   return equals != std::string_view::npos && trim(line.substr(0, equals)) == name;
 }
 
+// True if the line has a ']' outside of strings and comments. Device names contain no quotes.
+bool closes_list(std::string_view line) {
+  bool in_string = false;
+  for (const char c : line) {
+    if (c == '"' || c == '\'') in_string = !in_string;
+    if (!in_string && (c == '#' || c == ']')) return c == ']';
+  }
+  return false;
+}
+
 }  // namespace
 
 NodeConfig::Quorum quorum_on(const NodeConfig& config, const std::string& device) {
   constexpr std::string_view scheme = "iscsi://";
-  NodeConfig::Quorum out{"lun", device, config.quorum.initiator_name};
-  if (!device.starts_with(scheme)) return out;
+  const NodeConfig::Quorum& old = config.quorum;
+  NodeConfig::Quorum out{"lun", device, old.initiator_name, {}, old.credentials};
+  std::string login = old.credentials;
+  if (is_lun_url(old.device))
+    if (const size_t end = login_end(old.device.substr(scheme.size())); end != std::string::npos)
+      login = old.device.substr(scheme.size(), end);
+  if (!is_lun_url(device)) {
+    // A cluster without witnesses may return to a release that refuses the option.
+    if (is_file_witness(device) || !old.witnesses.empty()) out.credentials = login;
+    return out;
+  }
   if (out.initiator_name.empty())
     out.initiator_name = default_initiator_name(config.cluster_name, config.node_name);
-  const std::string& old = config.quorum.device;
-  if (old.starts_with(scheme))
-    out.device.insert(scheme.size(), old, scheme.size(),
-                      old.size() - scheme.size() - without_login(old).size());
+  if (!login.empty() && !starts_with_login(device.substr(scheme.size())))
+    out.device.insert(scheme.size(), login + "@");
   return out;
 }
 
 std::string with_quorum(const std::string& text, const NodeConfig::Quorum& quorum) {
   std::stringstream lines(text);
   std::string line, out;
-  bool inside = false;
+  bool inside = false, in_list = false;
   while (std::getline(lines, line)) {
+    if (in_list || (inside && assigns(line, "witnesses"))) {
+      in_list = !closes_list(line);
+      continue;
+    }
     if (trim(line).starts_with('[')) {
       inside = opens_section(line, "quorum");
       out += line + "\n";
@@ -51,8 +73,12 @@ std::string with_quorum(const std::string& text, const NodeConfig::Quorum& quoru
                          toml_text::quoted(quorum.device));
       if (!quorum.initiator_name.empty())
         out += "initiator_name = " + toml_text::quoted(quorum.initiator_name) + "\n";
+      if (!quorum.witnesses.empty()) out += "witnesses = " + toml_text::quoted(quorum.witnesses) + "\n";
+      if (!quorum.credentials.empty()) out += "credentials = " + toml_text::quoted(quorum.credentials) + "\n";
       continue;
     }
+    // The administrator may have added a login since holdfastd has read the file.
+    if (inside && assigns(line, "credentials") && !quorum.credentials.empty()) continue;
     if (inside && (assigns(line, "kind") || assigns(line, "device") || assigns(line, "initiator_name")))
       continue;
     out += line + "\n";
@@ -64,7 +90,7 @@ Status save_quorum(const NodeConfig::Quorum& quorum, const std::string& path) {
   HOLDFAST_TRY(const std::string text, read_text(path));
   const std::string changed = with_quorum(text, quorum);
   HOLDFAST_TRY(auto read_back, parse_node_config(changed, path));
-  if (read_back.quorum.device != quorum.device)
+  if (read_back.quorum.device != quorum.device || read_back.quorum.witnesses != quorum.witnesses)
     return fail(
         ErrorCode::unsupported,
         fmt::format("Cannot update the quorum device in {}: the file has no plain [quorum] section", path), 0,

@@ -44,6 +44,9 @@ std::string to_toml(const NodeConfig& c) {
   out += to_toml(c.networks) + to_toml(c.peers);
   out += "\n[quorum]\n" + line("kind", quoted(c.quorum.kind)) + line("device", quoted(c.quorum.device));
   if (!c.quorum.initiator_name.empty()) out += line("initiator_name", quoted(c.quorum.initiator_name));
+  // Releases before 0.4 refuse these options.
+  if (!c.quorum.witnesses.empty()) out += line("witnesses", quoted(c.quorum.witnesses));
+  if (!c.quorum.credentials.empty()) out += line("credentials", quoted(c.quorum.credentials));
   out += "\n[watchdog]\n" + line("device", quoted(c.watchdog.device)) +
          line("timeout", std::to_string(c.watchdog.timeout_s));
   // Releases before 0.4 refuse this section.
