@@ -48,18 +48,20 @@ Task<Result<disk::Superblock>> NewQuorumDevice::check_unused(const Tree& tree, c
   if (queue_.lun_bytes < needed)
     co_return fail(ErrorCode::full, fmt::format("the new LUN has {} MiB, but {} MiB are needed",
                                                 queue_.lun_bytes >> 20, (needed + (1 << 20) - 1) >> 20));
-  std::string start;
-  while (start.size() < blank_bytes) {
+  HeadView head;
+  bool is_blank = true;
+  const std::string zeros(chunk_bytes, '\0');
+  for (uint64_t at = 0; at < blank_bytes && is_blank; at += chunk_bytes) {
     LunOp op;
     op.kind = LunOp::Kind::read;
-    op.offset_bytes = start.size();
+    op.offset_bytes = at;
     op.size_bytes = chunk_bytes;
     op.deadline = lun_command_max;
     auto part = co_await queue_.run(std::move(op));
     if (!part.ok()) co_return trouble("the new LUN cannot be read", part);
-    start += part.data;
+    if (at == 0) head = decode_superblocks(part.data);
+    is_blank = part.data == zeros;
   }
-  const HeadView head = decode_superblocks(start);
   const disk::Superblock& there = head.superblock;
   if (head.valid && there.cluster_id() != now.cluster_id())
     co_return fail(ErrorCode::foreign,
@@ -73,7 +75,7 @@ Task<Result<disk::Superblock>> NewQuorumDevice::check_unused(const Tree& tree, c
   if (head.valid && is_later)
     co_return fail(ErrorCode::no_quorum,
                    "a newer membership of this cluster uses the LUN. Choose another LUN");
-  if (!head.valid && start.find_first_not_of('\0') != std::string::npos)
+  if (!head.valid && !is_blank)
     co_return fail(
         ErrorCode::foreign,
         "the new LUN contains other data. If you no longer need it, write zeros over the first MiB");

@@ -5,6 +5,10 @@
 
 namespace holdfast::core {
 
+bool QuorumSession::keyed() const {
+  return queue_.open && key_session_ == queue_.session && !key_.is_none();
+}
+
 Task<LunResult> QuorumSession::simple(LunOp::Kind kind, ReservationKey own, ReservationKey other) {
   LunOp op;
   op.kind = kind;

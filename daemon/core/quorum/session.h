@@ -36,7 +36,7 @@ class QuorumSession {
 
   ReservationKey key() const { return key_; }
   // True if the open session has registered key().
-  bool keyed() const { return queue_.open && key_session_ == queue_.session && !key_.is_none(); }
+  bool keyed() const;
   void forget_key() { key_ = {}; }
   const std::vector<ReservationKey>& registered() const { return registered_; }
 
