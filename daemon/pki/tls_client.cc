@@ -1,8 +1,6 @@
 #include "pki/tls_client.h"
 
 #include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -13,47 +11,11 @@
 
 #include "base/time/clock.h"
 #include "pki/openssl.h"
+#include "pki/tls_socket.h"
 
 namespace holdfast::pki {
 
 namespace {
-
-// OpenSSL's own socket writes with write(2), which kills a program that does not ignore SIGPIPE. This one
-// borrows the descriptor that is its data.
-int fd_of(BIO* bio) {
-  return *static_cast<const int*>(BIO_get_data(bio));
-}
-
-int quiet_write(BIO* bio, const char* data, int size) {
-  BIO_clear_retry_flags(bio);
-  const ssize_t sent = ::send(fd_of(bio), data, static_cast<size_t>(size), MSG_NOSIGNAL | MSG_DONTWAIT);
-  if (sent < 0 && (errno == EAGAIN || errno == EINTR)) BIO_set_retry_write(bio);
-  return static_cast<int>(sent);
-}
-
-int quiet_read(BIO* bio, char* data, int size) {
-  BIO_clear_retry_flags(bio);
-  const ssize_t got = ::recv(fd_of(bio), data, static_cast<size_t>(size), MSG_DONTWAIT);
-  if (got < 0 && (errno == EAGAIN || errno == EINTR)) BIO_set_retry_read(bio);
-  if (got == 0) BIO_set_flags(bio, BIO_FLAGS_IN_EOF);
-  return static_cast<int>(got);
-}
-
-long quiet_control(BIO* bio, int command, long, void*) {
-  if (command == BIO_CTRL_EOF) return BIO_test_flags(bio, BIO_FLAGS_IN_EOF) != 0 ? 1 : 0;
-  return command == BIO_CTRL_FLUSH ? 1 : 0;
-}
-
-BIO_METHOD* quiet_socket() {
-  static BIO_METHOD* const method = [] {
-    BIO_METHOD* m = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "socket");
-    BIO_meth_set_write(m, quiet_write);
-    BIO_meth_set_read(m, quiet_read);
-    BIO_meth_set_ctrl(m, quiet_control);
-    return m;
-  }();
-  return method;
-}
 
 // "host:port" or "[v6]:port".
 bool split_address(const std::string& text, std::string& host, std::string& port) {
@@ -63,15 +25,6 @@ bool split_address(const std::string& text, std::string& host, std::string& port
   port = text.substr(colon + 1);
   if (host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
   return !host.empty() && !port.empty();
-}
-
-// Who only listens would never learn that the other machine has lost its power.
-void notice_death(int fd) {
-  const int on = 1, idle_s = 2, interval_s = 1, probes = 3;
-  setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-  setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof idle_s);
-  setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof interval_s);
-  setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
 }
 
 }  // namespace
@@ -185,12 +138,8 @@ struct TlsClient::Connection {
     if (good) SSL_CTX_set_verify(context.get(), SSL_VERIFY_NONE, nullptr);
     if (good) SSL_CTX_set_options(context.get(), SSL_OP_IGNORE_UNEXPECTED_EOF);
     if (good) ssl.reset(SSL_new(context.get()));
-    BIO* bio = ssl ? BIO_new(quiet_socket()) : nullptr;
-    if (!bio)
+    if (!ssl || !attach_socket(ssl.get(), &fd))
       return fail(ErrorCode::internal, fmt::format("Cannot set up TLS for {}: {}", address, openssl_error()));
-    BIO_set_data(bio, &fd);
-    BIO_set_init(bio, 1);
-    SSL_set_bio(ssl.get(), bio, bio);
     return {};
   }
 };
@@ -204,7 +153,7 @@ Result<TlsClient> TlsClient::connect(const std::string& address, std::string_vie
                                      const KeyPair* own, Instant deadline) {
   auto c = std::make_unique<Connection>(address);
   RETURN_IF_ERROR(c->connect_tcp(deadline));
-  notice_death(c->fd);
+  detect_dead_peer(c->fd);
   RETURN_IF_ERROR(c->set_up(protocol, own));
   for (;;) {
     ERR_clear_error();
