@@ -1,4 +1,4 @@
-foreach(part proto config pki model core storage journal client resources monitor ops check service main frontends/alerts frontends/cli)
+foreach(part proto config pki witness model core storage journal client resources monitor ops check service main frontends/alerts frontends/cli)
   add_subdirectory(${part})
 endforeach()
 foreach(part dbus metrics cockpit)

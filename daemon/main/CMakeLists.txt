@@ -5,3 +5,4 @@ target_link_options(holdfastd_objects INTERFACE LINKER:--wrap=epoll_wait,--wrap=
 holdfast_program(holdfast-monitor LIGHT SOURCES holdfast_monitor.cc LINK holdfast_check_probes holdfast_cleaners)
 # The cleaners register themselves, so no symbol would pull them out of a static library.
 target_link_libraries(holdfast-monitor_objects INTERFACE $<TARGET_OBJECTS:holdfast_cleaners>)
+holdfast_program(holdfast-witness LIGHT SOURCES holdfast_witness.cc LINK holdfast_witness_server PkgConfig::SYSTEMD)

@@ -19,18 +19,19 @@ ALLOWED = {
     "config": "",
     "pki": "proto",
     "proto": "",
+    "witness": "proto config pki iscsi/scsi",
     "model": "proto",
     "core": "proto model",
     "journal": "proto",
-    "storage": "proto model config pki iscsi core/log",
+    "storage": "proto model config pki witness/client iscsi core/log",
     "client": "proto model config pki iscsi/block",
     "resources": "kmod iscsi netaddr fs-hooks",
     "monitor": "proto resources/sdk",
     "ops": "proto model config pki storage client",
     "check": "proto model config storage journal client ops iscsi netaddr fs-hooks monitor resources/sdk resources/physical-disk",
-    "service": "proto model core config pki storage journal check/node kmod iscsi netaddr",
-    "main": "config pki journal service monitor check/probes",
-    "frontends": "proto model config pki storage client ops check kmod iscsi netaddr fs-hooks",
+    "service": "proto model core config pki witness/client storage journal check/node kmod iscsi netaddr",
+    "main": "config pki witness journal service monitor check/probes",
+    "frontends": "proto model config pki witness/client storage client ops check kmod iscsi netaddr fs-hooks",
 }
 INCLUDE_DIRECTORIES = ("", "daemon", "daemon/client/include", "daemon/resources/sdk/include", "daemon/resources/sdk/cxx")
 IMPURE = re.compile(r"#include <(sys/|unistd|thread|mutex|random|condition_variable|atomic|time\.h|ctime|errno|cerrno|"

@@ -1,0 +1,22 @@
+// A file witness with the interface of a LUN.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "iscsi/scsi/lun.h"
+#include "witness/client/names.h"
+
+namespace holdfast::witness {
+
+// Returns a closed LUN for `config.quorum.device`. Unlike on SCSI, a write always needs the reservation. Each
+// open() starts a session without a registration.
+Result<std::unique_ptr<scsi::Lun>> make_witness_lun(const NodeConfig& config,
+                                                    std::shared_ptr<const Peers> peers);
+
+bool is_witness_lun(const scsi::Lun& lun);
+// Returns the key that had the reservation when the last successful command finished. Returns nothing for
+// other LUNs.
+std::optional<ReservationKey> last_holder(const scsi::Lun& lun);
+
+}  // namespace holdfast::witness
