@@ -45,5 +45,6 @@ def test_units_start_programs_that_selinux_lets_systemd_start(unpacked):
 
 def test_firewalld_reads_the_services(unpacked):
     directory = str(unpacked / "usr/lib/firewalld/services")
-    assert sorted(service_reader("holdfast.xml", directory).ports) == [("7420", "tcp"), ("7420", "udp")]
+    assert sorted(service_reader("holdfast.xml", directory).ports) == [("7420", "tcp"), ("7420", "udp"), ("7422", "tcp")]
+    assert service_reader("holdfast-witness.xml", directory).ports == [("7422", "tcp")]
     assert service_reader("holdfast-metrics.xml", directory).ports == [("7421", "tcp")]
