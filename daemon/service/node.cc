@@ -99,14 +99,16 @@ Node::Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials&
       grant_(open_grant(adopted)),
       monitors_(io, supervisor.config().monitor_program, std::move(adopted)),
       runtime_(supervisor, runtime_options(supervisor.config(), grant_.get())),
-      disks_(runtime_.config(), poster()),
+      witness_peers_(std::make_shared<witness::Peers>(runtime_.config().peers)),
+      disks_(runtime_.config(), witness_peers_, poster()),
       files_(runtime_.config().state_dir, runtime_.config().tls_dir, poster(), poster()),
       seal_(io, runtime_.config().tls_dir),
       preflight_(io, runtime_.config(), runtime_.monitor_hello()),
       network_(
-          io, runtime_, credentials, grant_, [this](const auto& key) { certificates_.accept_ca_key(key); },
+          io, runtime_, credentials, grant_, *witness_peers_,
+          [this](const auto& key) { certificates_.accept_ca_key(key); },
           [this](api::Event event) { api_.publish(std::move(event)); }),
-      certificates_(io, runtime_, credentials, network_.transport(), seal_, preflight_),
+      certificates_(io, runtime_, credentials, network_.transport(), seal_, preflight_, witness_peers_),
       api_(io, runtime_, seal_, preflight_, [this] { return host_status(); }),
       dns_cleanup_(io, runtime_.config().state_dir,
                    [post = poster()](auto change, auto cause, auto done) {
@@ -144,7 +146,7 @@ api::Status Node::host_status() {
 }
 
 Status Node::start(FailedStopsByDirectory left) {
-  RETURN_IF_ERROR(make_quorum_lun(runtime_.config().quorum));
+  RETURN_IF_ERROR(make_quorum_lun(runtime_.config()));
   RETURN_IF_ERROR(network_.transport().start());
   RETURN_IF_ERROR(api_.start(network_.transport()));
   std::vector<monitor::Handover> adopted;
@@ -199,11 +201,13 @@ void Node::before_output(const core::Event&, const core::Output& output) {
     set_log_level(runtime_.config().log_level);
   else if (output.log_level)
     set_log_level(*output.log_level);
+  if (output.witnesses) disks_.on_witnesses_changed(*output.witnesses);
   const core::Core& core = runtime_.core();
   for (const auto& write : output.replica) {
     // Before the node takes part, the updates are history from the log.
     if (core.takes_part())
       dns_cleanup_.follow(write.notices, core.tree(), runtime_.config().node, core.membership().view().set());
+    if (core.takes_part()) certificates_.follow(write.notices);
     network_.tickle_acks().follow(write, core.tree());
     if (write.news && write.update) compare_clocks(write.update->wall_time_ms());
   }

@@ -52,6 +52,7 @@ class Node final : private MachinePort, private StepObserver {
   const std::shared_ptr<gates::Grant> grant_;  // null without the kernel module
   MonitorProcesses monitors_;
   NodeRuntime runtime_;
+  const std::shared_ptr<witness::Peers> witness_peers_;
   QuorumDisks disks_;
   FileKeeper files_;
   BoundarySeal seal_;

@@ -33,10 +33,11 @@ TransportConfig transport_config(const NodeConfig& config, Incarnation incarnati
 }  // namespace
 
 PeerNetwork::PeerNetwork(asio::io_context& io, NodeRuntime& runtime, const pki::Credentials& credentials,
-                         const std::shared_ptr<gates::Grant>& grant,
+                         const std::shared_ptr<gates::Grant>& grant, witness::Peers& witness_peers,
                          std::function<void(const std::string&)> on_ca_key,
                          std::function<void(api::Event)> publish)
     : runtime_(runtime),
+      witness_peers_(witness_peers),
       on_ca_key_(std::move(on_ca_key)),
       loop_(io),
       journals_(
@@ -69,6 +70,7 @@ void PeerNetwork::set_peers(const std::vector<NodeConfig::Peer>& peers, const st
   std::vector<PeerConfig> list;
   list.reserve(peers.size());
   for (const auto& peer : peers) list.push_back({peer.node, peer.name, peer.addresses, peer.port});
+  witness_peers_.set(peers, revoked);
   transport_.set_revoked(revoked);
   if (const Status opened = transport_.set_networks(networks_of(runtime_.config()), std::move(list)); !opened)
     log(Priority::error, opened.error().text());

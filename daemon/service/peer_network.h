@@ -10,6 +10,7 @@
 #include "service/runtime/node_runtime.h"
 #include "service/tickle/tickle_acks.h"
 #include "service/transport/transport.h"
+#include "witness/client/names.h"
 
 namespace holdfast {
 
@@ -18,8 +19,8 @@ class PeerNetwork final : public NetworkPort, private TransportEvents {
   // `grant` is null without the kernel module. `on_ca_key` receives a sealed CA key from another node.
   // `publish` receives the events that do not come from the core.
   PeerNetwork(asio::io_context& io, NodeRuntime& runtime, const pki::Credentials& credentials,
-              const std::shared_ptr<gates::Grant>& grant, std::function<void(const std::string&)> on_ca_key,
-              std::function<void(api::Event)> publish);
+              const std::shared_ptr<gates::Grant>& grant, witness::Peers& witness_peers,
+              std::function<void(const std::string&)> on_ca_key, std::function<void(api::Event)> publish);
   ~PeerNetwork() override;
   Transport& transport() { return transport_; }
   TickleAcks& tickle_acks() { return tickle_acks_; }
@@ -45,6 +46,7 @@ class PeerNetwork final : public NetworkPort, private TransportEvents {
   void on_network_state(int network, bool carrier_up) override;
 
   NodeRuntime& runtime_;
+  witness::Peers& witness_peers_;
   const std::function<void(const std::string&)> on_ca_key_;
   LoopQueue loop_;
   JournalExchange journals_;

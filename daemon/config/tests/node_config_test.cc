@@ -42,6 +42,30 @@ Error error_of(const std::string& text) {
   return parsed ? Error{} : parsed.error();
 }
 
+TEST(NodeConfigWitnesses, TheListIsReplacedAndOmittedWhenEmpty) {
+  const std::string text =
+      good +
+      "witnesses = [ # [note]\n  'iscsi://[fd00::1]/iqn.a/1',\n  'node:n1'\n]\n[log]\nlevel = 'debug'\n";
+  auto config = parse_node_config(text, "file").value();
+  EXPECT_EQ(parse_node_config(to_toml(config), "file")->quorum.witnesses.size(), 2U);
+  config.quorum.witnesses = {"node:n2"};
+  const auto changed = parse_node_config(with_quorum(text, config.quorum), "file").value();
+  EXPECT_EQ(changed.quorum.witnesses, config.quorum.witnesses);
+  EXPECT_EQ(changed.log_level, "debug");
+  config.quorum.witnesses.clear();
+  EXPECT_EQ((with_quorum(text, config.quorum) + to_toml(config)).find("witnesses"), std::string::npos);
+  EXPECT_EQ(error_of(good + "witnesses = ['iscsi://u%hidden@192.0.2.1/iqn.a/1']").text().find("hidden"),
+            std::string::npos);
+}
+
+TEST(NodeConfigWitnesses, TheLoginOutlivesTheLastLun) {
+  const std::string text = with("iscsi://", "iscsi://u%p@");
+  auto config = parse_node_config(text, "file").value();
+  config = parse_node_config(with_quorum(text, quorum_on(config, "node:n1")), "file").value();
+  EXPECT_EQ(config.quorum.device, "node:n1");
+  EXPECT_EQ(quorum_on(config, "iscsi://192.0.2.1/iqn.a/1").device, "iscsi://u%p@192.0.2.1/iqn.a/1");
+}
+
 TEST(NodeConfig, ReadsWhatIsGivenAndFillsInDefaults) {
   auto c = parse_node_config(good, "f");
   ASSERT_TRUE(c) << c.error().text();

@@ -96,6 +96,7 @@ void declare(CLI::App& app, Registry& registry) {
   add_host_verbs(&app, registry);
   add_node_verbs(&app, registry);
   add_network_verbs(&app, registry);
+  add_witness_verbs(&app, registry);
   add_group_verbs(&app, registry);
   add_resource_verbs(&app, registry);
   add_type_verbs(&app, registry);

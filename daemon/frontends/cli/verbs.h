@@ -54,6 +54,7 @@ void add_host_verbs(CLI::App* root, Registry& registry);
 void add_cluster_verbs(CLI::App* root, Registry& registry);
 void add_node_verbs(CLI::App* root, Registry& registry);
 void add_network_verbs(CLI::App* root, Registry& registry);
+void add_witness_verbs(CLI::App* root, Registry& registry);
 void add_group_verbs(CLI::App* root, Registry& registry);
 void add_resource_verbs(CLI::App* root, Registry& registry);
 void add_type_verbs(CLI::App* root, Registry& registry);

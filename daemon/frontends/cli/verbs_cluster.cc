@@ -40,9 +40,11 @@ void add_cluster_verbs(CLI::App* root, Registry& r) {
   one_each_time(v->add_option("--address", create->addresses,
                               "NETWORK=ADDRESS of this node. Repeat it for each of 1 to 8 networks"))
       ->required();
-  auto* lun = v->add_option("--quorum", create->quorum,
-                            "Use this quorum LUN: iscsi://ADDRESS:PORT/TARGET/LUN or /dev/disk/by-id/…. With "
-                            "-, read a URL with a password from standard input");
+  auto* lun = v->add_option(
+      "--quorum", create->quorum,
+      "Use this quorum LUN: iscsi://ADDRESS:PORT/TARGET/LUN or /dev/disk/by-id/…. For a file witness, give "
+      "node:NAME with the name of this node, or a token from 'holdfast witness token'. With "
+      "-, read a URL with a password from standard input");
   v->add_option("--local-quorum", create->local_quorum, "Use a file instead of a LUN, for a single node")
       ->excludes(lun);
   v->add_option("--initiator", create->initiator,

@@ -14,7 +14,7 @@ std::string redact_line(const std::string& line) {
       "\\s*)"
       "(\"(?:[^\"\\\\]|\\\\.)*\"|'[^']*'|[^\\s\"',]+)",
       std::regex::icase);
-  static const std::regex join_token("hf[0-9]+\\.[A-Za-z0-9_-]{16,}");
+  static const std::regex join_token("hfw?[0-9]+\\.[A-Za-z0-9_-]{16,}");
   std::string out = core::without_logins(line, "***");
   out = std::regex_replace(out, assigned, "$1***");
   return std::regex_replace(out, join_token, "hf***");
@@ -32,7 +32,7 @@ std::string redact(const std::string& text) {
     std::string line = text.substr(start, next - start), lower = to_lower_ascii(line);
     bool suspicious = false;
     for (const char* word :
-         {"://", "pass", "secret", "token", "credential", "private", "_key", "_pw", "hf1."})
+         {"://", "pass", "secret", "token", "credential", "private", "_key", "_pw", "hf1.", "hfw1."})
       suspicious = suspicious || lower.find(word) != std::string::npos;
     if (suspicious && line.size() > 8192)
       out += "(a long line that may hold a secret was left out)\n";

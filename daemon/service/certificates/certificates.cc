@@ -1,5 +1,6 @@
 #include "service/certificates/certificates.h"
 #include "base/time/clock.h"
+#include "model/properties/fields.h"
 #include "service/certificates/enrollment.h"
 
 namespace holdfast {
@@ -14,7 +15,8 @@ auto proposer(NodeRuntime& runtime) {
 }  // namespace
 
 Certificates::Certificates(asio::io_context& io, NodeRuntime& runtime, const pki::Credentials& credentials,
-                           Transport& transport, BoundarySeal& seal, NodePreflight& preflight)
+                           Transport& transport, BoundarySeal& seal, NodePreflight& preflight,
+                           std::shared_ptr<const witness::Peers> witness_peers)
     : runtime_(runtime),
       transport_(transport),
       seal_(seal),
@@ -32,12 +34,26 @@ Certificates::Certificates(asio::io_context& io, NodeRuntime& runtime, const pki
             [&preflight](const std::string& problem) { preflight.notice("certificate", problem); }}),
       ca_change_(io, runtime.config().tls_dir, credentials.authority_pem, runtime.config().node,
                  {proposer(runtime), [this](const std::string& ca_pem) { return trust(ca_pem); },
-                  [&preflight](const std::string& problem) { preflight.notice("authority", problem); }}) {}
+                  [&preflight](const std::string& problem) { preflight.notice("authority", problem); }}),
+      witnesses_(io, runtime.config(), std::move(witness_peers),
+                 [&preflight](const std::string& problem) { preflight.notice("witnesses", problem); }) {}
+
+bool Certificates::update_witnesses() {
+  return witnesses_.poll(runtime_.core().tree(), runtime_.core().updates().committed(), own_.in_use());
+}
+
+void Certificates::follow(const std::vector<core::ChangeNotice>& notices) {
+  const auto concerns_witnesses = [](const core::ChangeNotice& notice) {
+    return notice.key.starts_with("revoked/") || notice.name == core::cluster::WantedWitnesses ||
+           notice.name == core::cluster::QuorumReplaceBy;
+  };
+  if (std::ranges::any_of(notices, concerns_witnesses)) update_witnesses();
+}
 
 void Certificates::poll() {
   const core::Tree& tree = runtime_.core().tree();
   const NodeSet members = runtime_.core().membership().view().set();
-  ca_change_.poll(tree, own_.in_use());
+  if (update_witnesses()) ca_change_.poll(tree, own_.in_use());
   ca_key_.poll(tree, members, uptime_now());
   own_.poll(tree, members, uptime_now(), time(nullptr));
 }

@@ -67,7 +67,7 @@ Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tr
   }
   for (auto& [id, peer] : known_nodes(own, tree))
     if (id != ask.node) config.peers.push_back(std::move(peer));
-  if (config.quorum.kind == "lun" && config.quorum.device.rfind("iscsi://", 0) == 0)
+  if (!config.quorum.initiator_name.empty())
     config.quorum.initiator_name = default_initiator_name(own.cluster_name, ask.node_name);
   if (config.quorum.kind == "local")
     return fail(ErrorCode::unsupported, "the cluster uses a local quorum file, which supports only one node",

@@ -4,6 +4,7 @@
 
 #include "base/time/clock.h"
 #include "model/properties/bounds.h"
+#include "witness/client/witness_lun.h"
 
 namespace holdfast {
 namespace {
@@ -95,6 +96,11 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
       const uint64_t attentions = lun.unit_attention_count();
       take(guard_.write(lun, op.offset_bytes, op.data, op.deadline));
       if (!op.then_read_reservation || r.session_lost() || !lun.is_open()) break;
+      if (const auto holder = witness::last_holder(lun); holder && r.ok()) {  // saves a round trip
+        r.holder = *holder;
+        r.write_exclusive = r.holder_known = true;
+        break;
+      }
       read_reservation();
       // The target may have restarted between the two, with the reservations of long ago.
       if (r.ok() && lun.unit_attention_count() != attentions)

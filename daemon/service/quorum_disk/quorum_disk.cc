@@ -2,6 +2,7 @@
 #include <mutex>
 #include <utility>
 #include "base/threads/priority.h"
+#include "base/time/clock.h"
 #include "journal/journal.h"
 
 namespace holdfast {
@@ -21,11 +22,16 @@ QuorumDisk::QuorumDisk(std::unique_ptr<scsi::Lun> lun, std::function<void(core::
 }
 
 QuorumDisk::~QuorumDisk() {
+  if (close_by_.is_never()) begin_close();
+  thread_.drain(close_by_ - uptime_now());
+}
+
+void QuorumDisk::begin_close() {
   std::unique_lock lock(state_->mutex);
   state_->completed = nullptr;
   lock.unlock();
   thread_.post([state = state_] { state->executor.close(); });
-  thread_.drain(Duration::seconds(4));
+  close_by_ = uptime_now() + Duration::seconds(4);
 }
 
 void QuorumDisk::execute(core::LunOp op) {

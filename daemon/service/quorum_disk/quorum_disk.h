@@ -19,16 +19,19 @@ class QuorumDisk {
   QuorumDisk(std::unique_ptr<scsi::Lun> lun, std::function<void(core::LunResult)> completed,
              LunExecutor::Find find = {}, LunExecutor::MakeFence make_fence = {},
              std::shared_ptr<PendingWrites> pending = std::make_shared<PendingWrites>());
-  // Waits for a running command at most `patience`; a thread stuck in the kernel is then left behind.
+  // Waits for a running command for at most 4 s; a thread stuck in the kernel is then left behind.
   ~QuorumDisk();
   QuorumDisk(const QuorumDisk&) = delete;
   QuorumDisk& operator=(const QuorumDisk&) = delete;
 
   void execute(core::LunOp op);
+  // Stops reporting, and starts the timeout of the destructor. Never blocks.
+  void begin_close();
 
  private:
   struct State;
   std::shared_ptr<State> state_;
+  Instant close_by_;
   WorkerThread thread_{"quorum-disk"};
 };
 

@@ -1,5 +1,7 @@
 #include "service/quorum_disk/quorum_disks.h"
 #include <map>
+#include "base/crc32c.h"
+#include "base/disk_identity.h"
 #include "iscsi/nvme/tcp_paths.h"
 #include "journal/journal.h"
 #include "storage/quorum/open_lun.h"
@@ -24,13 +26,6 @@ LunExecutor::MakeFence fence_maker(const NodeConfig& config) {
   };
 }
 
-LunExecutor::Find finder(const NodeConfig& config, uint32_t session,
-                         const std::shared_ptr<scsi::PathBoard>& paths) {
-  return [=](const std::string& device) {
-    return make_quorum_lun(quorum_on(config, device), session, paths, records_of(config));
-  };
-}
-
 core::QuorumPathsSeen log_changes(const std::vector<scsi::PathState>& now, PathErrors& known) {
   core::QuorumPathsSeen seen;
   for (const auto& path : now) {
@@ -47,12 +42,49 @@ core::QuorumPathsSeen log_changes(const std::vector<scsi::PathState>& now, PathE
 
 }  // namespace
 
-QuorumDisks::QuorumDisks(const NodeConfig& config, const std::function<void(core::Event)>& report)
-    : current_(make_quorum_lun(config.quorum, 1, paths_, records_of(config)).value_or(nullptr),
-               completion(report), finder(config, 1, paths_), fence_maker(config), pending_),
-      successor_(nullptr, completion(report), finder(config, 2, std::make_shared<scsi::PathBoard>()),
-                 fence_maker(config), pending_),
+uint32_t session_of(uint8_t slot, const std::string& device) {
+  if (slot <= core::successor_slot) return slot + 1;
+  return 0x1000000 | (crc32c(device.data(), device.size()) & 0xffffff);
+}
+
+QuorumDisks::QuorumDisks(const NodeConfig& config, std::shared_ptr<const witness::Peers> peers,
+                         const std::function<void(core::Event)>& report)
+    : config_(config),
+      peers_(std::move(peers)),
+      report_(report),
       watch_(paths_,
              [report, known = PathErrors()](const auto& now) mutable { report(log_changes(now, known)); }) {}
+
+// All slots close at once, so that their timeouts overlap.
+QuorumDisks::~QuorumDisks() {
+  for (const auto& disk : disks_)
+    if (disk) disk->begin_close();
+}
+
+void QuorumDisks::execute(const core::LunOp& op) {
+  if (op.slot == core::first_slot && !op.device.empty()) first_device_ = op.device;
+  disk_of(op.slot).execute(op);
+}
+
+void QuorumDisks::on_witnesses_changed(const std::vector<std::string>& devices) {
+  if (std::ranges::none_of(devices, [&](const auto& device) { return same_disk(device, first_device_); }))
+    paths_->set({}, {});
+}
+
+QuorumDisk& QuorumDisks::disk_of(uint8_t slot) {
+  auto& disk = disks_.at(slot);
+  if (disk) return *disk;
+  const bool is_first = slot == core::first_slot;
+  const auto find = [config = config_, slot, peers = peers_,
+                     paths =
+                         is_first ? paths_ : std::make_shared<scsi::PathBoard>()](const std::string& device) {
+    NodeConfig other = config;
+    if (!device.empty()) other.quorum = quorum_on(config, device);
+    return make_quorum_lun(other, session_of(slot, device), paths, records_of(config), peers);
+  };
+  disk = std::make_unique<QuorumDisk>(is_first ? find("").value_or(nullptr) : nullptr, completion(report_),
+                                      find, fence_maker(config_), pending_);
+  return *disk;
+}
 
 }  // namespace holdfast

@@ -13,6 +13,7 @@
 #include "model/lun/layout.h"
 #include "model/properties/bounds.h"
 #include "storage/quorum/open_lun.h"
+#include "witness/client/witness_lun.h"
 
 namespace holdfast {
 namespace {
@@ -106,6 +107,12 @@ Status end_nvme_writes(scsi::Lun& lun, const std::string& device, nvme::HostFenc
 
 Status write_under_own_key(scsi::Lun& lun, ReservationKey idle_key, uint64_t epoch,
                            const std::function<Status()>& write) {
+  if (witness::is_witness_lun(lun)) {  // It accepts writes only from the holder.
+    RETURN_IF_ERROR(lun.register_ignore(idle_key, nvme_check_limit));
+    RETURN_IF_ERROR(lun.reserve(idle_key, scsi::ReservationType::write_exclusive, nvme_check_limit));
+    RETURN_IF_ERROR(write());
+    return lun.clear(idle_key, nvme_check_limit);
+  }
   HOLDFAST_TRY(const auto can, lun.capabilities(nvme_check_limit));
   if (!can.is_nvme()) return write();
   // No orderly shutdown, old or new, may vouch for this key.

@@ -1,12 +1,14 @@
 #include "storage/quorum/open_lun.h"
 
 #include "base/disk_identity.h"
+#include "base/witness_name.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_name.h"
 #include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/transports/helper_process.h"
 #include "storage/quorum/local_lun.h"
 #include "storage/quorum/nvme_paths.h"
+#include "witness/client/witness_lun.h"
 
 namespace holdfast {
 namespace {
@@ -69,10 +71,17 @@ class PathFinder {
 
 }  // namespace
 
-Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(const NodeConfig::Quorum& quorum, uint32_t session,
+Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(const NodeConfig& config, uint32_t session,
                                                    std::shared_ptr<scsi::PathBoard> board,
-                                                   nvme::Records records) {
+                                                   nvme::Records records,
+                                                   std::shared_ptr<const witness::Peers> peers) {
+  const NodeConfig::Quorum& quorum = config.quorum;
   if (quorum.kind == "local") return make_local_lun(quorum.device);
+  if (is_file_witness(quorum.device)) {
+    board->set({}, {});
+    if (!peers) peers = std::make_shared<witness::Peers>(known_peers(config));
+    return witness::make_witness_lun(config, std::move(peers));
+  }
   RETURN_IF_ERROR(scsi::Attachment::parse_all(quorum.device).map([](auto&&) {}));
   return std::make_unique<scsi::PathsLun>(
       PathFinder(quorum.device, quorum.initiator_name, session, true, std::move(records)), make_path_lun,

@@ -9,6 +9,7 @@
 #include "iscsi/probe/exercise.h"
 #include "iscsi/scsi/lun.h"
 #include "iscsi/scsi/paths_lun.h"
+#include "witness/client/names.h"
 
 namespace holdfast {
 
@@ -19,10 +20,11 @@ Result<std::unique_ptr<scsi::Lun>> make_unit_lun(
     std::shared_ptr<scsi::PathBoard> board = std::make_shared<scsi::PathBoard>());
 // Like make_unit_lun(), for the configured quorum device, which may be a local file in a one-node cluster.
 // An NVMe namespace on plain TCP gets connections of Holdfast's own if the array admits them. `records` keeps
-// that choice.
+// that choice. `peers` locates the witnesses on other nodes, and defaults to the stored addresses.
 Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(
-    const NodeConfig::Quorum& quorum, uint32_t session = 1,
-    std::shared_ptr<scsi::PathBoard> board = std::make_shared<scsi::PathBoard>(), nvme::Records records = {});
+    const NodeConfig& config, uint32_t session = 1,
+    std::shared_ptr<scsi::PathBoard> board = std::make_shared<scsi::PathBoard>(), nvme::Records records = {},
+    std::shared_ptr<const witness::Peers> peers = nullptr);
 
 // A separate session for each path of a LUN, and for each portal that NVMe's native multipath hides.
 struct AllPaths {

@@ -12,11 +12,13 @@
 
 #include "base/crc32c.h"
 #include "base/disk_identity.h"
+#include "base/witness_name.h"
 #include "core/log/log_manager.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/reset.h"
 #include "model/lun/store.h"
 #include "storage/quorum/open_lun.h"
+#include "witness/client/connection.h"
 
 namespace holdfast {
 namespace {
@@ -37,7 +39,7 @@ class Device {
     }
     // Not the service's own nexus: our look must not disturb its session.
     const uint32_t session = 0x4c00 | (static_cast<uint32_t>(getpid()) & 0xff);
-    HOLDFAST_TRY(d->lun_, make_quorum_lun(c.quorum, session));
+    HOLDFAST_TRY(d->lun_, make_quorum_lun(c, session));
     RETURN_IF_ERROR(d->lun_->open(command_deadline));
     return d;
   }
@@ -262,6 +264,8 @@ Status wipe_quorum(const NodeConfig& config) {
             "Cannot wipe quorum disk {}: the disk is in use by a node that still writes disk heartbeats",
             device->name()),
         0, "Stop all nodes first with: holdfast cluster shutdown");
+  if (config.quorum.device.starts_with(outside_witness_prefix))
+    return witness::remove_cluster(config, command_deadline);
   if (device->lun()) return wipe_lun(*device->lun(), config, content.epoch);
   std::error_code error;
   std::filesystem::remove(config.quorum.device, error);

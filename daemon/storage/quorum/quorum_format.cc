@@ -14,6 +14,7 @@
 #include "base/disk_identity.h"
 #include "base/text/shell_word.h"
 #include "base/version.h"
+#include "base/witness_name.h"
 #include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/clear_all.h"
@@ -29,6 +30,7 @@
 #include "model/state/nodes.h"
 #include "storage/quorum/nvme_quorum.h"
 #include "storage/quorum/open_lun.h"
+#include "witness/client/witness_lun.h"
 
 namespace holdfast {
 namespace {
@@ -101,7 +103,7 @@ Status prepare_reservation(scsi::Lun& lun, const NodeConfig& config, const scsi:
 
 Status check_paths(const NodeConfig& config, const std::function<void(const std::string&)>& warn) {
   constexpr uint32_t session = 0x4d04;
-  if (config.quorum.kind == "local") return {};
+  if (config.quorum.kind == "local" || is_file_witness(config.quorum.device)) return {};
   if (const std::string portal = unconnected_nvme_portal(config.quorum.device); !portal.empty())
     warn(fmt::format(
         "Cannot test whether portal {} shares the reservations of the quorum: it is not connected. "
@@ -124,7 +126,7 @@ Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
                                                const std::function<Status(scsi::Lun&)>& ours,
                                                bool take_reservation) {
   if (config.quorum.kind == "local") RETURN_IF_ERROR(create_local_file(config.quorum.device));
-  HOLDFAST_TRY(auto lun, make_quorum_lun(config.quorum));
+  HOLDFAST_TRY(auto lun, make_quorum_lun(config));
   RETURN_IF_ERROR(lun->open(deadline));
   if (lun->size_bytes() < core::quorum_lun_bytes_min)
     return fail(ErrorCode::full,
@@ -157,7 +159,9 @@ Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
 disk::Superblock new_superblock(const scsi::Lun& lun) {
   disk::Superblock out;
   out.set_log_start_bytes(core::log_offset_bytes);
-  out.set_log_size_bytes(core::log_ring_bytes(lun.size_bytes()));
+  // All witnesses share one layout, and the smallest LUN must be able to join a file witness.
+  out.set_log_size_bytes(witness::is_witness_lun(lun) ? core::log_bytes_min
+                                                      : core::log_ring_bytes(lun.size_bytes()));
   out.set_checkpoint_offset_bytes(core::checkpoint_offset_bytes);
   out.set_checkpoint_size_bytes(core::checkpoint_slot_bytes);
   out.set_format_version(core::lun_format_version);

@@ -3,9 +3,10 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "base/witness_name.h"
 #include "frontends/cli/cluster/new_node.h"
+#include "frontends/cli/cluster/witness_verbs.h"
 #include "frontends/cli/common/actions.h"
-#include "iscsi/block/disk_name.h"
 #include "ops/input/time_zone.h"
 #include "ops/session/output.h"
 #include "ops/session/read.h"
@@ -25,11 +26,12 @@ Result<NodeConfig> plan(const Context& context, const CreateOptions& o) {
   c.node = NodeId{1};
   for (auto& a : addresses) c.networks.push_back({a.network, a.address, o.port});
   c.quorum.kind = o.local_quorum.empty() ? "lun" : "local";
-  c.quorum.device = o.local_quorum.empty() ? disk::name_for_every_boot(o.quorum) : o.local_quorum;
+  HOLDFAST_TRY(c.quorum.device, o.local_quorum.empty() ? first_quorum_device(o.quorum, o.node)
+                                                       : Result<std::string>(o.local_quorum));
   if (c.quorum.device.empty())
-    return fail(
-        ErrorCode::invalid_argument, "no quorum device was specified", 0,
-        "Add --quorum iscsi://… or --quorum /dev/disk/by-id/…. For a single node, use --local-quorum FILE");
+    return fail(ErrorCode::invalid_argument, "no quorum device was specified", 0,
+                "Add --quorum iscsi://… or --quorum /dev/disk/by-id/…. Without a LUN, use --quorum "
+                "node:NAME. For a single node, use --local-quorum FILE");
   c.quorum.initiator_name = o.initiator;
   if (o.initiator.empty() && c.quorum.device.rfind("iscsi://", 0) == 0)
     c.quorum.initiator_name = default_initiator_name(o.name, o.node);
@@ -42,6 +44,10 @@ Result<NodeConfig> plan(const Context& context, const CreateOptions& o) {
 }
 
 Status check_quorum(const Context& context, const NodeConfig& c, bool force, QuorumContent* content) {
+  if (is_file_witness(c.quorum.device)) {  // It has a separate file for each cluster id.
+    content->blank = true;
+    return {};
+  }
   HOLDFAST_TRY(*content, context.environment.inspect_quorum(c));
   std::string device = "quorum device " + redact(c.quorum.device);
   if (content->alive)
@@ -80,7 +86,8 @@ Status build(Context& context, const CreateOptions& o, const NodeConfig& c, cons
   format.fingerprint = pki::fingerprint(node.certificate_pem);
   format.port = o.port;
   format.time_zone = time_zone_rule({});  // of this host
-  RETURN_IF_ERROR(install_files(c, o.dir, files, undo, [&] {
+  RETURN_IF_ERROR(install_files(c, o.dir, files, undo, [&]() -> Status {
+    if (is_file_witness(c.quorum.device)) RETURN_IF_ERROR(prepare_first_witness(context, c, o.quorum));
     undo.on_failure(fmt::format("quorum device {}{}", redact(c.quorum.device),
                                 content.blank ? "" : " (its previous contents are lost)"),
                     [&context, c] { return wipe_new_quorum(context, c); });

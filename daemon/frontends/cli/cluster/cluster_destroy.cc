@@ -10,6 +10,7 @@
 #include "base/io/read_file.h"
 #include "base/process/unkillable.h"
 #include "frontends/cli/cluster/new_node.h"
+#include "frontends/cli/cluster/witness_verbs.h"
 #include "frontends/cli/common/actions.h"
 #include "iscsi/nvme/records.h"
 #include "model/codes/released_text.h"
@@ -138,6 +139,7 @@ int cluster_destroy(Context& context, const DestroyOptions& o) {
       "This stops node '{}' of cluster '{}' and deletes its configuration, keys and local database",
       c->node_name, c->cluster_name);
   if (o.wipe_quorum) question += fmt::format(", and wipes the quorum device {}", redact(c->quorum.device));
+  if (exists(own_witness_data(*c))) question += ". It also deletes the witness on this node";
   if (int no = confirm(context, question)) return no;
   const std::string elsewhere = o.wipe_quorum ? "" : left_elsewhere(context, *c);
   if (auto stopped = stop_service(context, *c, o.force); !stopped) return refuse(stopped.error());
@@ -145,6 +147,10 @@ int cluster_destroy(Context& context, const DestroyOptions& o) {
     if (auto wiped = context.environment.wipe_quorum(*c); !wiped) return refuse(wiped.error());
 
   std::vector<std::string> removed, left, kept;
+  if (const std::string path = own_witness_data(*c); exists(path)) {
+    if (auto gone = remove_own_witness(context, *c); !gone) return refuse(gone.error());
+    removed.push_back(path);
+  }
   for (const char* name : {"authority.pem", "node.pem", "node.key", "authority.key",
                            pki::next_authority_key_file, checkpoint_key_file}) {
     std::string path = c->tls_dir + "/" + name;

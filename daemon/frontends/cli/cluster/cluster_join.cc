@@ -25,7 +25,7 @@ Result<NodeConfig> local_config(const JoinOptions& o, const pki::Token& token, c
   c.runtime_dir = o.runtime_dir.empty() ? plain.runtime_dir : o.runtime_dir;
   c.plugin_dirs = plain.plugin_dirs;
   c.monitor_program = plain.monitor_program;
-  if (c.quorum.device.rfind("iscsi://", 0) == 0)
+  if (!c.quorum.initiator_name.empty() || !o.initiator.empty())
     c.quorum.initiator_name =
         o.initiator.empty() ? default_initiator_name(c.cluster_name, c.node_name) : o.initiator;
   return c;

@@ -11,9 +11,12 @@
 #include <set>
 
 #include "base/io/local_socket.h"
+#include "base/witness_name.h"
+#include "frontends/cli/cluster/witness_verbs.h"
 #include "frontends/cli/common/cli.h"
 #include "ops/session/service.h"
 #include "storage/files/file_seal.h"
+#include "witness/client/connection.h"
 
 namespace holdfast::cli {
 namespace {
@@ -48,6 +51,17 @@ Status undo_interrupted_setup(const Context& context, const std::string& dir) {
 }  // namespace
 
 Status wipe_new_quorum(const Context& context, const NodeConfig& config) {
+  if (!node_of_witness(config.quorum.device).empty())
+    return exists(own_witness_data(config)) ? remove_own_witness(context, config) : Status();
+  if (is_file_witness(config.quorum.device)) {
+    // A file that stays behind does not hinder the next attempt, which has another cluster id.
+    const Status removed = witness::remove_cluster(config, Duration::seconds(5));
+    if (!removed && removed.error().code != ErrorCode::not_found)
+      context.err << fmt::format(
+          "holdfast: Cannot clean up witness {}: {}. Run there: holdfast witness remove {}\n",
+          config.quorum.device, removed.error().message, config.cluster_id);
+    return {};
+  }
   HOLDFAST_TRY(const auto content, context.environment.inspect_quorum(config));
   return content.cluster_id == config.cluster_id ? context.environment.wipe_quorum(config) : Status{};
 }
