@@ -2,6 +2,7 @@
 #include <charconv>
 
 #include "base/text/shell_word.h"
+#include "base/witness_name.h"
 #include "core/commands/planner.h"
 #include "core/failover/placement/policy.h"
 #include "model/configuration/deleted_objects.h"
@@ -9,6 +10,7 @@
 #include "model/relations/parallel.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/witnesses.h"
 
 namespace holdfast::core {
 namespace {
@@ -17,6 +19,12 @@ bool is_sha256(std::string_view text) {
   return text.size() == 64 && std::all_of(text.begin(), text.end(), [](char c) {
            return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
          });
+}
+
+std::string set_command_without(const Tree& tree, NodeId node) {
+  std::vector<std::string> others;
+  for (const NodeId other : node_ids(tree) - NodeSet::of(node)) others.push_back(node_name(tree, other));
+  return recommended_set_command(others, witnesses_of(tree));
 }
 
 }  // namespace
@@ -89,6 +97,13 @@ Status Planner::node_add() {
     RETURN_IF_ERROR(set_property(Scope::node, {}, key, *p));
   take_former_places(NodeId{id});
   if (last_evictions(tree_).contains(object_)) exclude_from_fencing(object_);
+  taken.push_back(object_);
+  if (const auto witnesses = witnesses_of(tree_); is_in(witness_on(object_), witnesses))
+    add_remark(
+        fmt::format("After the node has joined, format its witness with: {}", quorum_set_command(witnesses)));
+  else if (witnesses.size() == 1 && !node_of_witness(witnesses.front()).empty())
+    add_remark(fmt::format("After the node has joined, add witnesses with: {}",
+                           recommended_set_command(taken, witnesses)));
   plan_.text = std::to_string(id);
   return {};
 }
@@ -176,6 +191,13 @@ Status Planner::node_stop() {
   if (is_last)
     return refuse(ErrorCode::busy, "the node is the last running node",
                   "Stop the whole cluster with: holdfast cluster shutdown");
+  if (!command_.force()) {
+    if (majority_needs(tree_, context_.members, node.id))
+      return refuse(ErrorCode::busy, "the quorum needs the witness on this node",
+                    "Start the other nodes, and repair or add witnesses: holdfast quorum status. With "
+                    "--force, all groups stop when this machine is switched off");
+    require_same_majority(tree_, node.id, &edit_);
+  }
   edit_.require_key(node.key);
   put(node.key, node::Stopping, 1);
   return plan_drain(node, Wait::Kind::node_gone);
@@ -277,6 +299,15 @@ Status Planner::node_evict() {
   if (context_.members.contains(node.id) && !command_.force())
     return refuse(ErrorCode::busy, "the node is up",
                   fmt::format("Add --force, or stop the node first: holdfast node stop {}", node.name));
+  // --force does not apply, because only a rebuild could start the cluster again.
+  if (majority_needs(tree_, context_.members, node.id))
+    return refuse(ErrorCode::busy, "the quorum needs the witness on this node",
+                  fmt::format("Move the witness first: {}", set_command_without(tree_, node.id)));
+  require_same_majority(tree_, node.id, &edit_);
+  if (is_in(witness_on(node.name), witnesses_of(tree_)))
+    add_remark(
+        fmt::format("The witness on this node no longer counts. Add a node with the same name, or run: {}",
+                    set_command_without(tree_, node.id)));
   std::vector<std::string> owned, instances;
   for (const auto& group : tree_.children("groups")) {
     if (tree_.get(group_path(group), group::Owner) == node.id.value)

@@ -75,6 +75,11 @@ Status Planner::set_possible_owners(const std::string& resource, const std::stri
 // owner for a predecessor, and preempt it.
 Status Planner::check_disk_is_free(const std::string& resource, const std::string& device) {
   change_structure();  // Two concurrent commands must not both find the disk free.
+  for (const auto& list : {cluster::Witnesses, cluster::WantedWitnesses})
+    for (const auto& witness : tree_.get("cluster", list))
+      if (same_disk(witness, device))
+        return refuse(ErrorCode::busy, fmt::format("disk '{}' is a witness of the quorum", witness),
+                      "Choose another LUN");
   if (lookup_.in_batch()) return {};
   if (const auto other = other_with_disk(tree_, resource, device); !device.empty() && !other.empty())
     return refuse(ErrorCode::already_exists, fmt::format("disk '{}' belongs to resource '{}'", device, other),

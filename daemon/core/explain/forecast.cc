@@ -14,6 +14,7 @@
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"
 #include "model/state/facts.h"
+#include "model/state/witnesses.h"
 
 namespace holdfast::core {
 namespace {
@@ -144,6 +145,18 @@ Result<NodeSet> named(const Tree& tree, const google::protobuf::RepeatedPtrField
   return out;
 }
 
+void add_loss_of_quorum(const Tree& tree, api::Forecast* out) {
+  out->add_warnings("the quorum would lose its majority, so all groups would stop");
+  for (const auto& group : tree.children("groups")) {
+    if (failover::is_instance(tree, group)) continue;
+    const NodeId from{tree.get(group_path(group), group::Owner)};
+    auto* move = out->add_moves();
+    move->set_group(group);
+    move->set_from(from.is_none() ? "" : node_name(tree, from));
+    move->set_reason("too few witnesses are left");
+  }
+}
+
 }  // namespace
 
 Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& supposed,
@@ -158,6 +171,11 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
   if (after.empty())
     return fail(ErrorCode::busy,
                 "Cannot show a preview: no node would be left, so every group would be down");
+  if (!keeps_majority(around.tree, gone - back, back - around.members)) {
+    out.set_wall_time_ms(cluster.wall_time_ms());
+    add_loss_of_quorum(around.tree, &out);
+    return out;
+  }
   cluster.set_members(after);
   warn_of_reset_waits(cluster.database(), after, &out);
   cluster.play();

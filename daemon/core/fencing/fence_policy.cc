@@ -13,6 +13,7 @@
 #include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/witnesses.h"
 
 namespace holdfast::core {
 namespace {
@@ -106,6 +107,8 @@ FenceNeed fence_need(const Tree& tree, NodeSet members, NodeId node, uint64_t wa
     need.refusal = device.error().message;
   else if (in_maintenance(tree, node) || tree.get(node_path(node), node::MaintenanceAsked) != 0)
     need.refusal = "the node is in maintenance";
+  else if (majority_needs(tree, members, node))
+    need.refusal = "the quorum needs the witness on the node";
   else if (is_member)
     need.refusal = refusal_for_member(tree, node);
   return need;

@@ -7,6 +7,7 @@
 #include "model/properties/timing.h"
 #include "model/schema/objects.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/witnesses.h"
 
 namespace holdfast::core {
 namespace {
@@ -135,6 +136,7 @@ void PowerFencing::request(NodeId node, const std::string& cause, Instant now) {
   const std::string key = node_path(node), name = node_name(tree, node);
   Edit edit;
   require_same_incarnation(tree, node, &edit);
+  require_same_majority(tree, node, &edit);
   edit.require_unset(key, node::FenceState)
       .set(key, node::FenceState, std::string(fence_state::requested))
       .set(key, node::FenceJoins, tree.get(key, node::Joins));

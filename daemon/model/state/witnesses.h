@@ -1,0 +1,31 @@
+// Decides from the database whether the quorum can do without a node.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "model/database/tree.h"
+
+namespace holdfast::core {
+
+// Returns the devices of the quorum. Empty for a LUN that only holdfast.toml names.
+std::vector<std::string> witnesses_of(const Tree& tree);
+// Returns the device name of the witness on a node.
+std::string witness_on(const std::string& node);
+
+// True if a majority would work with the machines `off` switched off, and the machines `started` running.
+// During a change, both sets need a majority.
+bool keeps_majority(const Tree& tree, NodeSet off, NodeSet started = {});
+// True if the witness on `node` works, and the others are no majority. A witness does not count if its node is
+// down, stopping or about to be fenced, because that machine may lose its power at any time.
+bool majority_needs(const Tree& tree, NodeSet members, NodeId node);
+// Adds the values that majority_needs() reads as preconditions.
+void require_same_majority(const Tree& tree, NodeId node, Edit* edit);
+
+std::string quorum_set_command(const std::vector<std::string>& devices);
+// Returns the command for the recommended set. Fewer than three nodes keep a device of `present` that is outside
+// the nodes. If there is none, the command has the placeholder DEVICE for two nodes.
+std::string recommended_set_command(const std::vector<std::string>& nodes, const std::vector<std::string>& present);
+
+}  // namespace holdfast::core
