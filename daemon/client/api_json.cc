@@ -145,6 +145,12 @@ Json to_json(const api::QuorumStatus& q, const api::Status& status) {
   Json paths = Json::array();
   for (const auto& path : q.paths())
     paths.push_back({{"name", path.name()}, {"in_use", path.in_use()}, {"error", path.error()}});
+  Json witnesses = Json::array();
+  for (const auto& witness : q.witnesses())
+    witnesses.push_back({{"device", witness.device()},
+                         {"state", witness.state()},
+                         {"reason", witness.reason()},
+                         {"unreachable_from", list(witness.unreachable_from())}});
   return {{"kind", q.kind()},
           {"device", q.device()},
           {"state", q.state()},
@@ -159,7 +165,10 @@ Json to_json(const api::QuorumStatus& q, const api::Status& status) {
           {"beacon_age_ms", q.beacon_age_ms()},
           {"last_arbitration_us", q.last_arbitration_us()},
           {"registered_keys", list(q.registered_keys())},
-          {"paths", paths}};
+          {"paths", paths},
+          {"witnesses", witnesses},
+          {"survives", q.survives()},
+          {"spare_witnesses", q.spare_witnesses()}};
 }
 
 Json to_json(const google::protobuf::RepeatedPtrField<api::NodeStatus>& nodes) {

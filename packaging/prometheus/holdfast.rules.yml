@@ -71,6 +71,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has lost a path to the quorum LUN"
           description: "The node uses its remaining paths. See: holdfast quorum status"
+      - alert: HoldfastWitnessFailed
+        expr: min by (job, witness) (holdfast_witness_state{state="current"}) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Witness {{ $labels.witness }} of {{ $labels.job }} has failed"
+          description: "The cluster survives fewer failures. See: holdfast quorum status"
       - alert: HoldfastCertificateEnds
         expr: holdfast_certificate_expiry_timestamp_seconds - time() < 21 * 86400
         labels: {severity: warning}

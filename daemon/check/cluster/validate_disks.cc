@@ -18,6 +18,11 @@ struct Seen {
   const api::DiskSight* disk;
 };
 
+// Each of several witnesses has its device in the place of a resource name.
+bool is_witness_label(const std::string& resource) {
+  return resource.find('/') != std::string::npos;
+}
+
 std::string size_text(uint64_t bytes) {
   return std::to_string(bytes >> 20) + " MiB";
 }
@@ -47,7 +52,8 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
     const auto add = [&, &node = node](std::string text, std::string remedy) {
       report->add(node, "disks", std::move(text), std::move(remedy));
     };
-    const bool is_quorum = disk->resource().empty();  // The quorum item reports those paths.
+    // The quorum item reports the paths of the quorum.
+    const bool is_quorum = disk->resource().empty() || is_witness_label(disk->resource());
     if (!disk->error().empty()) {
       if (!is_quorum)
         add(fmt::format("Cannot access {}: {}", what, disk->error()),
@@ -119,6 +125,23 @@ void validate_mirror(const api::ResourceStatus& mirror, const std::string& owner
   }
 }
 
+void validate_witness_arrays(const std::map<std::string, std::vector<Seen>>& by_resource,
+                             CheckReport* report) {
+  std::map<std::string, std::string> first_witness;  // by name of the array
+  std::set<std::string> reported;
+  for (const auto& [witness, all] : by_resource) {
+    if (!is_witness_label(witness)) continue;
+    for (const auto& [node, sight] : all)
+      for (const auto& array : sight->storage_system())
+        if (const auto& other = first_witness.emplace(array, witness).first->second;
+            other != witness && reported.insert(witness).second)
+          report->warn(node, "quorum",
+                       fmt::format("Witnesses {} and {} share an array ({}). Move one with: holdfast quorum "
+                                   "replace DEVICE --old {}",
+                                   other, witness, array, shell_word(witness)));
+  }
+}
+
 // Reports each finding once for a node, because its disks share their connections.
 void validate_nvme_hosts(const std::map<std::string, std::vector<Seen>>& by_resource, CheckReport* report) {
   std::map<std::string, std::string> first_node;  // by host id
@@ -131,7 +154,8 @@ void validate_nvme_hosts(const std::map<std::string, std::vector<Seen>>& by_reso
         report->add(node, "disks",
                     fmt::format("The node has the same NVMe host id as {}: {}", other, sight->nvme_host_id()),
                     disk::how_to_set_host_id);
-      if (!resource.empty() && !sight->advice().empty() && advised.insert(node).second)
+      if (!resource.empty() && !is_witness_label(resource) && !sight->advice().empty() &&
+          advised.insert(node).second)
         report->warn(node, "disks", "NVMe " + sight->advice());
     }
 }
@@ -149,8 +173,12 @@ void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) 
       by_resource[disk.resource()].push_back({node.name, &disk});
   }
   for (const auto& [resource, all] : by_resource)
-    compare(resource.empty() ? "the quorum LUN" : fmt::format("the disk of '{}'", resource), all, report);
+    compare(resource.empty()             ? "the quorum LUN"
+            : is_witness_label(resource) ? "witness " + resource
+                                         : fmt::format("the disk of '{}'", resource),
+            all, report);
   validate_nvme_hosts(by_resource, report);
+  validate_witness_arrays(by_resource, report);
   const auto member = std::ranges::find_if(nodes, &CheckedNode::takes_part);
   if (member == nodes.end()) return;
   for (const auto& resource : member->status.resources())

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
@@ -7,6 +8,7 @@
 #include "check/cluster/check_node.h"
 #include "check/report/most_frequent.h"
 #include "model/codes/released_text.h"
+#include "model/lun/survival.h"
 #include "ops/nodes/preflight.h"
 
 namespace holdfast::ops {
@@ -49,12 +51,25 @@ void validate_quorum(const CheckedNode& node, CheckReport* report) {
   if (quorum.state() == "unreachable" || quorum.state() == "degraded")
     report->add(node.name, "quorum", fmt::format("Cannot reach the quorum LUN: {}", quorum.reason()),
                 fmt::format("Show the paths with: holdfast --node {} quorum status", node.name));
+  for (const auto& witness : quorum.witnesses())
+    if (witness.state() == "lost" || witness.state() == "unreachable" ||
+        is_in(node.name, witness.unreachable_from()))
+      report->add(node.name, "quorum",
+                  fmt::format("Cannot use witness {}: {}", witness.device(),
+                              witness.reason().empty() ? witness.state() : witness.reason()),
+                  "Show the next step with: holdfast cluster status");
   for (const auto& path : quorum.paths())
     if (!path.error().empty())
       report->add(node.name, "quorum",
                   fmt::format("The quorum path {} does not work: {}", path.name(), path.error()),
                   "Check the cable, switch, firewall and array. Run on that node: ip -br link; " +
                       distribution_value("show-firewall"));
+}
+
+void recommend_witnesses(const api::Status& status, CheckReport* report) {
+  if (status.nodes_size() > 1 && status.quorum().witnesses_size() <= 1 && !status.quorum().survives().empty())
+    report->remarks.push_back(fmt::format("The quorum is on a single device. To survive its loss, run: {}",
+                                          core::recommended_set_command(status)));
 }
 
 void validate_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
@@ -128,6 +143,8 @@ CheckReport validate_nodes(const std::vector<CheckedNode>& nodes) {
     else
       judge_one(node, others, &out);
   }
+  if (const auto member = std::ranges::find_if(nodes, &CheckedNode::takes_part); member != nodes.end())
+    recommend_witnesses(member->status, &out);
   validate_networks(nodes, &out);
   validate_disks(nodes, &out);
   validate_fence_devices(nodes, &out);

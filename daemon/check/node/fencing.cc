@@ -15,7 +15,10 @@ constexpr Duration fencing_test_timeout = Duration::seconds(110);  // Five waits
 
 // Adds every disk of the cluster, regardless of its owner and state.
 void add_taken(const core::Tree& tree, const NodeConfig& config, monitor::Exercise* out) {
-  if (auto quorum = quorum_disk(tree, config)) *out->add_taken() = std::move(*quorum);
+  for (auto& lun : quorum_luns(tree, config)) {
+    lun.clear_resource();
+    *out->add_taken() = std::move(lun);
+  }
   for (const auto& name : tree.children("resources")) {
     if (tree.get(core::resource_path(name), core::resource::Type) != core::physical_disk::type_name) continue;
     for (const auto& disk :

@@ -3,6 +3,7 @@
 #include "base/disk_identity.h"
 #include "base/io/read_file.h"
 #include "base/text/utf8.h"
+#include "base/witness_name.h"
 #include "check/node/run_probe.h"
 #include "iscsi/block/disk_name.h"
 #include "journal/journal.h"
@@ -12,6 +13,7 @@
 #include "model/state/group_state.h"
 #include "model/state/nodes.h"
 #include "model/state/readiness.h"
+#include "model/state/witnesses.h"
 #include "storage/files/file_seal.h"
 #include "storage/files/saved_files.h"
 
@@ -82,23 +84,28 @@ std::string disk_initiator(const NodeConfig& config, const std::string& given) {
   return given.empty() ? default_disk_initiator(config.node_name) : given;
 }
 
-std::optional<monitor::Look::Disk> quorum_disk(const core::Tree& tree, const NodeConfig& config) {
-  if (config.quorum.kind != "lun") return std::nullopt;
-  const std::string moved = tree.get("cluster", core::cluster::QuorumDevice);
-  const std::string device = moved.empty() ? config.quorum.device : quorum_on(config, moved).device;
-  monitor::Look::Disk out;
-  out.set_disk(disk::identify(device).value_or(device));
-  out.set_held(true);
-  out.set_initiator(config.quorum.initiator_name);
-  return out;
+std::vector<monitor::Look::Disk> quorum_luns(const core::Tree& tree, const NodeConfig& config) {
+  std::vector<monitor::Look::Disk> luns;
+  const auto add = [&](const NodeConfig::Quorum& quorum, const std::string& label) {
+    if (quorum.kind != "lun" || is_file_witness(quorum.device)) return;
+    auto& lun = luns.emplace_back();
+    lun.set_resource(label);
+    lun.set_disk(disk::identify(quorum.device).value_or(quorum.device));
+    lun.set_held(true);
+    lun.set_initiator(quorum.initiator_name);
+  };
+  const auto witnesses = core::witnesses_of(tree);
+  if (witnesses.empty()) add(config.quorum, "");
+  for (const auto& device : witnesses) add(quorum_on(config, device), witnesses.size() > 1 ? device : "");
+  return luns;
 }
 
 monitor::Look what_to_look_at(const core::Tree& tree, const NodeConfig& config) {
   monitor::Look out;
   out.set_state_dir(config.state_dir);
-  if (auto quorum = quorum_disk(tree, config)) {
-    quorum->set_session(own_session);
-    *out.add_disks() = std::move(*quorum);
+  for (auto& lun : quorum_luns(tree, config)) {
+    lun.set_session(own_session);
+    *out.add_disks() = std::move(lun);
   }
   add_disks(tree, config, &out);
   add_links(tree, config, &out);
@@ -110,7 +117,7 @@ std::vector<std::string> target_warnings(const core::Tree& tree, const NodeConfi
   const monitor::Look all = what_to_look_at(tree, config);
   monitor::Look question;
   for (const auto& disk : all.disks())
-    if (group.empty() || disk.resource().empty() ||
+    if (group.empty() || disk.resource().empty() || disk.resource().find('/') != std::string::npos ||
         tree.get(core::resource_path(disk.resource()), core::resource::Group) == group)
       *question.add_measured_targets() = disk;
   if (question.measured_targets().empty()) return {};

@@ -1,7 +1,6 @@
 // The detailed inspection of a node: its possible disks, the quorum disk, and the links to the other nodes.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,8 +14,8 @@ namespace holdfast {
 
 // Returns the initiator name for a data disk with an iscsi:// URL. `given` is the resource's own setting.
 std::string disk_initiator(const NodeConfig& config, const std::string& given);
-// Returns nothing for a local quorum file.
-std::optional<monitor::Look::Disk> quorum_disk(const core::Tree& tree, const NodeConfig& config);
+// Returns the LUNs of the quorum. With several witnesses, `resource` is the device, which contains a slash.
+std::vector<monitor::Look::Disk> quorum_luns(const core::Tree& tree, const NodeConfig& config);
 
 monitor::Look what_to_look_at(const core::Tree& tree, const NodeConfig& config);
 

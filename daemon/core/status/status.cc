@@ -9,6 +9,7 @@
 #include "core/failover/placement/relation_state.h"
 #include "core/fencing/fencing_status.h"
 #include "core/status/connectivity_status.h"
+#include "core/status/witness_status.h"
 #include "model/codes/released_text.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
@@ -491,6 +492,7 @@ void add_present(api::Status present, api::Status* status) {
   if (!status->cluster_name().empty()) present.clear_cluster_name();
   if (!status->cluster_id().empty()) present.clear_cluster_id();
   status->MergeFrom(present);
+  describe_witnesses(status);
 }
 
 }  // namespace holdfast::core

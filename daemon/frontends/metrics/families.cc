@@ -85,6 +85,12 @@ void add_quorum(const api::Status& s, Exposition& out) {
     const std::string name = is_lun_url(path.name()) ? std::string(without_login(path.name())) : path.name();
     out.add({{"path", name}}, path.error().empty() ? 1 : 0);
   }
+  out.gauge("holdfast_witness_state", "State of each witness: 1 for its present state.");
+  for (const auto& witness : q.witnesses())
+    out.add_state({{"witness", witness.device()}}, {"current", "behind", "unreachable", "lost"},
+                  witness.state());
+  out.gauge("holdfast_spare_witnesses", "Number of further witnesses that may fail.")
+      .add({}, q.spare_witnesses());
   out.counter("holdfast_updates_total", "Number of database updates since the cluster was created.");
   out.add({}, static_cast<double>(q.last_sequence()));
   out.counter("holdfast_epoch_total", "Number of membership changes.");

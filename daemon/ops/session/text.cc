@@ -161,10 +161,12 @@ void print_status(std::ostream& out, const api::Status& s) {
                                  s.maintenance() ? " [maintenance]" : "", s.node_name(), s.phase());
   out << fit(out, in_one_line(head)) << "\n";
   if (!s.phase_reason().empty()) out << fit(out, "  " + in_one_line(s.phase_reason())) << "\n";
-  std::string quorum =
-      fmt::format("Quorum {}, owner {}, {} {}", q.state(), node_name(s, q.owner()), q.kind(), q.device());
+  std::string quorum = fmt::format(
+      "Quorum {}, owner {}, {}", q.state(), node_name(s, q.owner()),
+      q.witnesses_size() > 1 ? fmt::format("{} witnesses", q.witnesses_size()) : q.kind() + " " + q.device());
   out << fit(out, in_one_line(quorum)) << "\n";
   if (!q.reason().empty()) out << fit(out, "  " + in_one_line(q.reason())) << "\n";
+  if (!q.survives().empty()) out << "Survives " << in_one_line(q.survives()) << "\n";
   for (const auto& n : s.networks())
     if (n.state() != "up") out << fit(out, fmt::format("Network {} is {}", n.name(), n.state())) << "\n";
   for (const auto& warning : s.warnings()) out << "WARNING: " << in_one_line(warning) << "\n";
@@ -190,7 +192,14 @@ void print_quorum(std::ostream& out, const api::Status& s) {
   field(out, "State", q.state());
   field(out, "Reason", q.reason());
   field(out, "Owner", node_name(s, q.owner()));
-  field(out, "Device", q.kind() + " " + q.device());
+  field(out, "Survives", q.survives());
+  if (q.witnesses().empty()) field(out, "Device", q.kind() + " " + q.device());
+  for (const auto& witness : q.witnesses()) {
+    std::string text = fmt::format("{}, {}", witness.device(), witness.state());
+    if (!witness.unreachable_from().empty())
+      text += fmt::format(" (not reached by {})", join(witness.unreachable_from()));
+    field(out, "Witness", with_reason(text, witness.reason()));
+  }
   field(out, "Epoch", std::to_string(q.epoch()));
   const std::string key = fmt::format("0x{:016x}", q.key());
   field(out, "Key", q.key() ? key : "none");

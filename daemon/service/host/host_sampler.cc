@@ -2,6 +2,7 @@
 #include <utility>
 #include "base/disk_identity.h"
 #include "base/time/clock.h"
+#include "base/witness_name.h"
 #include "check/node/preflight.h"
 #include "check/node/reachability.h"
 #include "iscsi/block/disk.h"
@@ -48,8 +49,11 @@ void HostSampler::find_absent_disk(const core::Tree& tree, const NodeConfig& con
   sample->may_log_in =
       known.get(core::node_path(config.node), core::node::MaintenanceUntil) <= wall_clock_ms();
   if (!sample->may_log_in) return;
-  if (config.quorum.kind == "lun" && !is_lun_url(config.quorum.device)) {
-    const auto identity = disk::identify(config.quorum.device);
+  auto witnesses = config.quorum.witnesses;
+  if (config.quorum.kind == "lun") witnesses.push_back(config.quorum.device);
+  for (const auto& witness : witnesses) {
+    if (is_lun_url(witness) || is_file_witness(witness)) continue;
+    const auto identity = disk::identify(witness);
     const auto device = identity.and_then([](const auto& name) { return disk::find_paths(name); });
     if (device ? device->working == 0 : device.error().code == ErrorCode::not_found) {
       sample->absent_disk = "the quorum disk";

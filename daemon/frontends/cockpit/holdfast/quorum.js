@@ -13,7 +13,8 @@ const mebibytes = bytes => `${(bytes / 1048576).toFixed(1)} MiB`;
 function facts(quorum) {
     const all = {
         "Held by": quorum.owner_name,
-        "Device": quorum.device || quorum.kind,
+        "Survives": quorum.survives,
+        "Device": quorum.witnesses.length === 0 && (quorum.device || quorum.kind),
         Epoch: String(quorum.epoch),
         "Last update": String(quorum.last_sequence),
         "Log": quorum.log_size_bytes ? `${mebibytes(quorum.log_used_bytes)} of ${mebibytes(quorum.log_size_bytes)}` : "",
@@ -27,8 +28,10 @@ function facts(quorum) {
 export function quorumView({ cluster: { status } }) {
     const { quorum, nodes } = status;
     const reach = nodes.map(node => ({ key: node.name, cells: [node.name, badge(node.state_text), node.reaches_lun ? "yes" : "no"] }));
+    const witnesses = quorum.witnesses.map(one => ({ key: one.device, cells: [one.device, badge(one.state), one.unreachable_from.join(", "), one.reason] }));
     return [
         section("Quorum", el("p", {}, badge(quorum.state), " ", quorum.reason), facts(quorum)),
+        witnesses.length > 0 && section("Witnesses", table("Witnesses", ["Device", "State", "Not reached by", "Reason"], witnesses)),
         quorum.paths.length > 0 && section(`Paths from ${status.node_name}`, pathList(quorum.paths)),
         section("Access by node", table("Access to the quorum disk", ["Node", "State", "Has access"], reach)),
     ];

@@ -28,7 +28,7 @@ export function count(number, one, many = one + "s") {
 export const SECRET_MARK = "(only administrators see it)";
 export const withHiddenSecrets = text => text.replaceAll(SECRET_MARK, "(hidden)");
 
-const GOOD = ["Online", "Up", "held", "observed", "member", "ok", "up", "yes"];
+const GOOD = ["Online", "Up", "held", "observed", "member", "ok", "up", "yes", "current"];
 const BAD = ["Failed", "Down", "lost", "FAILED", "unreachable", "down"];
 const QUIET = ["Offline", "parallel", "instance"];
 
