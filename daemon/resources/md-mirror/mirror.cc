@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/disk_identity.h"
 #include "base/time/clock.h"
+#include "base/witness_name.h"
 
 namespace holdfast::mirror {
 namespace {
@@ -48,8 +49,11 @@ void Mirror::read_context(const sdk::Context& context) {
       return std::ranges::count(run_.reserved, entry.first, &Half::resource) == 0;
     });
   // The names of a disk that is away cannot be read, so the earlier names stay.
-  if (auto names = array_->storage_system(context.text("Quorum")); !names.empty())
-    run_.quorum_system = std::move(names);
+  auto earlier = std::exchange(run_.witness_systems, {});
+  for (const auto& device : split(context.text("Quorum"), '\n')) {
+    const auto names = is_file_witness(device) ? std::set{device} : array_->storage_system(device);
+    run_.witness_systems[device] = names.empty() ? earlier[device] : names;
+  }
   const std::string guarantee = context.text("Guarantee");
   run_.without_guarantee =
       guarantee.empty() ? "the cluster has not been upgraded (holdfast cluster upgrade)"
@@ -173,9 +177,9 @@ Result<std::string> Mirror::make_gate() {
 // Returns why the mirror cannot have the guarantee, or an empty string.
 std::string Mirror::guarantee_problem(const ArrayState& state) const {
   if (!run_.without_guarantee.empty()) return run_.without_guarantee;
-  if (run_.quorum_system.empty()) return "the array of the quorum is unknown";
+  if (!has_majority_outside({}, run_.witness_systems)) return "the array of the quorum is unknown";
   for (const auto& [half, names] : run_.half_systems)
-    if (std::ranges::find_first_of(names, run_.quorum_system) != names.end())
+    if (!has_majority_outside(names, run_.witness_systems))
       return fmt::format("the quorum shares an array with '{}'", half);
   return state.has_write_mostly ? "a half is write-mostly" : run_.without_gate;
 }

@@ -46,11 +46,11 @@ class Mirror : public sdk::Instance {
     MirrorRecord record;                   // as last published
     std::string committed;                 // the last known text of the committed record
     std::vector<Half> reserved;
-    std::set<std::string> watched;             // identities
-    std::optional<gates::Watch> kernel_watch;  // as last sent
-    std::set<std::string> quorum_system;
-    std::map<std::string, std::set<std::string>> half_systems;  // by resource
-    std::string without_gate;                                   // Why the array has no mirror gate.
+    std::set<std::string> watched;                                 // identities
+    std::optional<gates::Watch> kernel_watch;                      // as last sent
+    std::map<std::string, std::set<std::string>> witness_systems;  // by device; empty if unknown
+    std::map<std::string, std::set<std::string>> half_systems;     // by resource
+    std::string without_gate;                                      // Why the array has no mirror gate.
     std::string without_guarantee;  // Why the cluster does not allow the guarantee.
     std::optional<Joined> returning;
     Instant add_at;

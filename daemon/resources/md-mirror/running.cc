@@ -108,4 +108,12 @@ Result<Plan> plan_running(const Running& now) {
   return plan;
 }
 
+bool has_majority_outside(const std::set<std::string>& array,
+                          const std::map<std::string, std::set<std::string>>& witnesses) {
+  const auto is_outside = [&](const auto& witness) {
+    return !witness.second.empty() && std::ranges::find_first_of(array, witness.second) == array.end();
+  };
+  return 2 * std::ranges::count_if(witnesses, is_outside) > std::ssize(witnesses);
+}
+
 }  // namespace holdfast::mirror

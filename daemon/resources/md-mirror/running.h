@@ -1,6 +1,7 @@
 // The rules M6 to M11 for a running mirror, as a pure function. See docs/internals/protocols/mirror.md.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -46,5 +47,9 @@ struct Plan {
 
 // Fails if the mirror must fail.
 Result<Plan> plan_running(const Running& now);
+
+// `witnesses` has the names of each witness's array. A witness without names may be in any array.
+bool has_majority_outside(const std::set<std::string>& array,
+                          const std::map<std::string, std::set<std::string>>& witnesses);
 
 }  // namespace holdfast::mirror

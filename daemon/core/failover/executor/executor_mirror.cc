@@ -16,7 +16,8 @@ void Executor::add_mirror_parameters(const std::string& name, monitor::Order* or
     parameter->set_value(value);
   };
   add("Guarantee", failover::dependents_use_mirror_gate(tree, name) ? "1" : "0");
-  add("Quorum", host_.quorum_device());
+  const auto witnesses = tree.get("cluster", cluster::Witnesses);
+  add("Quorum", witnesses.empty() ? host_.quorum_device() : join(witnesses, "\n"));
   add("Survivor", failover::requested_survivor(tree, name, host_.wall_time_ms()));
 }
 

@@ -91,5 +91,12 @@ TEST(RunningMirror, TheGateOpensOnlyAfterTheWithdrawalIsCommitted) {
   EXPECT_THAT(step(&now).watch, IsEmpty());
 }
 
+TEST(Guarantee, NeedsAMajorityOfTheWitnessesOutsideAnArray) {
+  EXPECT_TRUE(has_majority_outside({"a"}, {{"1", {"a"}}, {"2", {"b"}}, {"3", {"c"}}}));
+  EXPECT_FALSE(has_majority_outside({"a"}, {{"1", {"a"}}, {"2", {"a"}}, {"3", {"c"}}}));
+  EXPECT_FALSE(has_majority_outside({"a"}, {{"1", {"a"}}, {"2", {}}, {"3", {"c"}}}));
+  EXPECT_FALSE(has_majority_outside({"a"}, {}));
+}
+
 }  // namespace
 }  // namespace holdfast::mirror
