@@ -90,7 +90,8 @@ void add_node_verbs(CLI::App* root, Registry& r) {
       ->needs(off);
   v = change(r, node, "stop", "Move the groups of a node away, and stop its holdfastd",
              "  holdfast node stop n1 --wait 300", &o, node_stop);
-  v->add_flag("--force", o->force, "Stop the node even if no other node can run its groups");
+  v->add_flag("--force", o->force,
+              "Stop the node even if no other node can run its groups, or the quorum needs its witness");
   change(r, node, "confirm-off",
          "Confirm that a node is switched off, so that its groups start elsewhere. A wrong confirmation can "
          "destroy data",

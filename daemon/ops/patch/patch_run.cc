@@ -9,6 +9,8 @@
 #include "base/time/clock.h"
 #include "base/version.h"
 #include "holdfast/named.h"
+#include "model/lun/survival.h"
+#include "model/state/witnesses.h"
 #include "ops/nodes/preflight.h"
 #include "ops/patch/patch_services.h"
 #include "ops/session/follow.h"
@@ -138,6 +140,30 @@ Status Patch::others_are_up(const api::Status& status, const std::string& node) 
   return {};
 }
 
+Status Patch::check_majority_without(const api::Status& status, const std::string& node) const {
+  if (force_ || !is_in(node, core::survival_of(status, core::witnesses_in(status)).needed_nodes)) return {};
+  return fail(ErrorCode::busy,
+              fmt::format("Cannot patch node {}: the quorum needs the witness on this node", node), 0,
+              "Repair or add witnesses: holdfast quorum status. With --force, all groups stop while this "
+              "node reboots");
+}
+
+Status Patch::await_witness(const std::string& node) const {
+  return wait_until(node, "the witness of the node did not return", [&]() -> std::string {
+    const auto now = settled_status(c_);
+    if (!now) return now.error().text();
+    for (const auto& witness : now->quorum().witnesses()) {
+      if (witness.device() != core::witness_on(node)) continue;
+      // A forced run may have begun with this witness out of order.
+      if (force_ && witness.state() != "behind") break;
+      if (witness.state() != "current") return fmt::format("the witness is {}", witness.state());
+      if (!witness.unreachable_from().empty())
+        return fmt::format("the witness is unreachable from {}", join(witness.unreachable_from()));
+    }
+    return "";
+  });
+}
+
 Status Patch::can_be_spared(const std::string& node, std::vector<std::string>* moves) const {
   HOLDFAST_TRY(auto client, connect(c_));
   api::WhatIf supposed;
@@ -173,7 +199,9 @@ Status Patch::check(const api::Status& status) const {
     if (node == record_.away) continue;
     if (node != own_) RETURN_IF_ERROR(remote_.check(node, status.cluster_id()));
     // A preview would be misleading while a node is out of service.
-    if (record_.away.empty()) RETURN_IF_ERROR(can_be_spared(node, nullptr));
+    if (!record_.away.empty()) continue;
+    RETURN_IF_ERROR(check_majority_without(status, node));
+    RETURN_IF_ERROR(can_be_spared(node, nullptr));
   }
   return {};
 }
@@ -221,7 +249,8 @@ Status Patch::drain(const std::string& node) {
     return "";
   }));
   HOLDFAST_TRY(const auto after, settled_status(c_));
-  return others_are_up(after, node);
+  RETURN_IF_ERROR(others_are_up(after, node));
+  return check_majority_without(after, node);
 }
 
 Status Patch::run_command(const std::string& node) const {
@@ -260,11 +289,14 @@ Result<Patch::Outcome> Patch::reboot(const std::string& node) const {
   if (now && *now != record_.boot_id) return Outcome::done;
   if (node == own_) {
     RETURN_IF_ERROR(now.map([](auto&&) {}));
+    HOLDFAST_TRY(const auto status, settled_status(c_));
+    RETURN_IF_ERROR(check_majority_without(status, node));
     return Outcome::reboot_is_yours;
   }
   if (now) {
     HOLDFAST_TRY(const auto others, settled_status(c_));  // The command may have taken a long time.
     RETURN_IF_ERROR(others_are_up(others, node));
+    RETURN_IF_ERROR(check_majority_without(others, node));
     tell(node, "reboot", "rebooting");
     // The connection may close before the answer arrives.
     const auto done = c_.environment.run(remote_.command(node, {"systemctl", "reboot"}), ask_limit);
@@ -300,6 +332,7 @@ Status Patch::bring_back(const std::string& node) const {
         return fmt::format("the node could not take every group: {}", readiness_problem);
     return "";
   }));
+  RETURN_IF_ERROR(await_witness(node));
   RETURN_IF_ERROR(send(order(api::Command::NODE_RESUME, node)));
   RETURN_IF_ERROR(wait_until(node, "the node did not resume", [&]() -> std::string {
     const auto state = state_of();

@@ -13,8 +13,8 @@ namespace holdfast::ops {
 
 class Patch {
  public:
-  Patch(Context& c, std::string own, PatchRecord record)
-      : c_(c), own_(std::move(own)), record_(std::move(record)), remote_(c, record_.ssh) {}
+  Patch(Context& c, std::string own, PatchRecord record, bool force)
+      : c_(c), own_(std::move(own)), record_(std::move(record)), remote_(c, record_.ssh), force_(force) {}
 
   // The node in progress comes first, and the local node last.
   std::vector<std::string> nodes_left(const api::Status& status) const;
@@ -37,6 +37,8 @@ class Patch {
                     const std::function<Result<std::string>()>& missing) const;
 
   Status others_are_up(const api::Status& status, const std::string& node) const;
+  Status check_majority_without(const api::Status& status, const std::string& node) const;
+  Status await_witness(const std::string& node) const;
   Status can_be_spared(const std::string& node, std::vector<std::string>* moves) const;
   Result<std::vector<std::string>> readiness_problems_of(const std::string& node) const;
 
@@ -58,6 +60,7 @@ class Patch {
   const std::string own_;
   PatchRecord record_;
   const Remote remote_;
+  const bool force_;
 };
 
 // Waits a limited time for a regroup to finish, then returns the status.
