@@ -5,8 +5,8 @@
 namespace holdfast::cli {
 
 void add_other_verbs(CLI::App* root, Registry& r) {
-  CLI::App* quorum = r.noun(root, "quorum", "Inspect and manage the quorum disk");
-  r.verb(quorum, "status", "Show the owner, reservation, log and paths of the quorum disk",
+  CLI::App* quorum = r.noun(root, "quorum", "Inspect and manage the quorum and its witnesses");
+  r.verb(quorum, "status", "Show the owner, witnesses, log and paths of the quorum",
          "  holdfast quorum status --json", std::make_shared<NoOptions>(), quorum_status);
   auto move = std::make_shared<ChangeOptions>();
   auto* v = r.verb(quorum, "move", "Make another node the quorum owner", "  holdfast quorum move n2", move,
@@ -22,9 +22,18 @@ void add_other_verbs(CLI::App* root, Registry& r) {
   v->add_option("DEVICE", replace->target,
                 "iscsi://… or /dev/disk/by-id/…, or - to read it from standard input")
       ->required();
+  v->add_option("--old", replace->object, "Replace only this witness of several")->option_text("DEVICE");
+  auto set = std::make_shared<QuorumSetOptions>();
+  v = r.verb(quorum, "set", "Add, remove or replace witnesses while the cluster runs",
+             "  holdfast quorum set node:n1 node:n2 /dev/disk/by-id/wwn-0x6001405…\n"
+             "  holdfast quorum set node:n1 node:n2 node:n3\n"
+             "Name the whole new set of one, three or five witnesses. A lost witness is formatted again. The "
+             "administrator of a witness is trusted like that of an array.",
+             set, quorum_set);
+  v->add_option("DEVICE", set->devices, "node:NAME, witness://…, iscsi://… or /dev/disk/by-id/…")->required();
 
   auto verify = std::make_shared<VerifyOptions>();
-  v = r.verb(quorum, "verify", "Check the quorum LUN for damage, without changing it",
+  v = r.verb(quorum, "verify", "Check the quorum LUN or each witness for damage, without changing it",
              "  holdfast quorum verify\n  holdfast quorum verify --updates 20      also show the newest "
              "updates\nExit code 1 when the cluster could not start from it.",
              verify, quorum_verify);
@@ -32,11 +41,14 @@ void add_other_verbs(CLI::App* root, Registry& r) {
   v->add_option("--device", verify->device, "Check this device instead of the configured device");
   v->add_option("--updates", verify->updates, "Show this many of the newest updates");
   auto rebuild = std::make_shared<RebuildOptions>();
-  v = r.verb(quorum, "rebuild", "Rebuild a lost or damaged quorum LUN from the replica of this node",
-             "  holdfast quorum rebuild\nStop holdfastd on every node first, and run it where 'holdfast "
+  v = r.verb(quorum, "rebuild",
+             "Rebuild a lost or damaged quorum on one device, from the replica of this node",
+             "  holdfast quorum rebuild\n  holdfast quorum rebuild --device node:n2      continue without a "
+             "majority of the witnesses\nStop holdfastd on every node first, and run it where 'holdfast "
              "quorum verify' shows the newest replica.",
              rebuild, quorum_rebuild);
   r.here(v);
+  v->add_option("--device", rebuild->device, "Use this device, and write it into holdfast.toml");
   v->add_option("--from", rebuild->from, "Use this backup file instead of the replica");
   v->add_flag("--force", rebuild->force,
               "Overwrite the device even if it does not belong to this cluster, or cannot be fenced");

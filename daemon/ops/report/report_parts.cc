@@ -11,6 +11,7 @@
 #include "ops/session/files.h"
 #include "ops/session/redact.h"
 #include "ops/session/service.h"
+#include "storage/quorum/witness_survey.h"
 
 namespace holdfast::ops {
 
@@ -68,29 +69,37 @@ void hide_what_is_not_public(tree::Tree* proto) {
   }
 }
 
-void collect_quorum(Context& context, Collection& parts) {
-  auto config = load_node_config(context.config_path);
-  if (!config) {
-    parts.missing("quorum.json", config.error().text());
-    return;
-  }
-  auto q = context.environment.inspect_quorum(*config);
+void collect_device(Context& context, const NodeConfig& config, const std::string& file, Collection& parts) {
+  auto q = context.environment.inspect_quorum(config);
   if (!q) {
-    parts.missing("quorum.json", q.error().text());
+    parts.missing(file, q.error().text());
     return;
   }
-  parts.json("quorum.json", Json{{"device", config->quorum.device},
-                                 {"hardware", q->device},
-                                 {"blank", q->blank},
-                                 {"foreign", q->foreign},
-                                 {"cluster_id", q->cluster_id},
-                                 {"cluster_name", q->cluster_name},
-                                 {"epoch", q->epoch},
-                                 {"beacon_moves", q->alive},
-                                 {"orderly_shutdown", q->orderly},
-                                 {"reservation", q->reservation},
-                                 {"registered_keys", q->registered_keys},
-                                 {"superblock", q->superblock_text}});
+  parts.json(file, Json{{"device", config.quorum.device},
+                        {"hardware", q->device},
+                        {"blank", q->blank},
+                        {"foreign", q->foreign},
+                        {"cluster_id", q->cluster_id},
+                        {"cluster_name", q->cluster_name},
+                        {"epoch", q->epoch},
+                        {"beacon_moves", q->alive},
+                        {"orderly_shutdown", q->orderly},
+                        {"reservation", q->reservation},
+                        {"registered_keys", q->registered_keys},
+                        {"superblock", q->superblock_text}});
+}
+
+void collect_quorum(Context& context, Collection& parts) {
+  const auto config = load_node_config(context.config_path);
+  if (!config) return parts.missing("quorum.json", config.error().text());
+  collect_device(context, *config, "quorum.json", parts);
+  NodeConfig other = *config;
+  int number = 1;
+  for (const auto& device : config->quorum.witnesses) {
+    if (device == public_device_name(*config)) continue;
+    other.quorum = quorum_on(*config, device);
+    collect_device(context, other, fmt::format("quorum-{}.json", ++number), parts);
+  }
 }
 
 void collect_host(Collection& parts) {

@@ -14,9 +14,8 @@
 #include "base/disk_identity.h"
 #include "core/log/log_manager.h"
 #include "iscsi/probe/probe.h"
-#include "iscsi/scsi/reset.h"
 #include "model/lun/store.h"
-#include "storage/quorum/open_lun.h"
+#include "storage/quorum/witness_survey.h"
 
 namespace holdfast {
 namespace {
@@ -35,10 +34,7 @@ class Device {
       d->path_ = c.quorum.device;
       return d;
     }
-    // Not the service's own nexus: our look must not disturb its session.
-    const uint32_t session = 0x4c00 | (static_cast<uint32_t>(getpid()) & 0xff);
-    HOLDFAST_TRY(d->lun_, make_quorum_lun(c.quorum, session));
-    RETURN_IF_ERROR(d->lun_->open(command_deadline));
+    HOLDFAST_TRY(d->lun_, open_beside_service(c));
     return d;
   }
   scsi::Lun* lun() { return lun_.get(); }
@@ -76,6 +72,9 @@ std::string superblock_text(const disk::Superblock& s) {
   for (const auto& m : s.members()) out << " " << m.node();
   out << " configured " << to_string(NodeSet(s.configured_nodes())) << " orderly " << s.orderly_shutdown()
       << " log " << s.log_start_bytes() << "+" << s.log_size_bytes() << " format " << s.format_version();
+  if (s.has_witnesses())
+    out << fmt::format(" witness {:x} set {} ballot {} promised {}", s.witness_id(), s.witnesses().version(),
+                       s.ballot(), s.promised());
   if (!s.moved_to().empty()) out << " moved to " << s.moved_to();
   if (!s.copy_of().empty()) out << " copy of " << s.copy_of();
   return out.str();
@@ -124,30 +123,6 @@ Result<QuorumContent> inspect(Device& device) {
   HOLDFAST_TRY(std::string later, device.read(core::head_bytes));
   content.alive = later != head;
   return content;
-}
-
-// Takes the reservation from a dead holder, writes, and clears every registration.
-Status wipe_lun(scsi::Lun& lun, const NodeConfig& c, uint64_t epoch) {
-  auto own = ReservationKey::make(cluster_tag(c.cluster_id), epoch + 1, c.node);
-  RETURN_IF_ERROR(lun.register_ignore(own, command_deadline));
-  auto take = [&]() -> Status {
-    HOLDFAST_TRY(auto held, lun.read_reservation(command_deadline));
-    if (!held.held()) return lun.reserve(own, scsi::ReservationType::write_exclusive, command_deadline);
-    if (held.key == own) return {};
-    auto type = scsi::ReservationType::write_exclusive;
-    HOLDFAST_TRY(auto can, lun.capabilities(command_deadline));
-    RETURN_IF_ERROR(lun.preempt(own, held.key, type, can.may_abort(), command_deadline));
-    return can.may_abort() ? Status{} : scsi::reset_and_come_back(lun, command_deadline);
-  };
-  Status done = take();
-  const std::string zero(size_t{1} << 20, '\0');  // as much as `cluster create` checks for other data
-  // After a reset, the LUN accepts writes only when its reservation has been read again.
-  if (done) done = lun.read_reservation(command_deadline).map([](auto&&) {});
-  if (done) done = lun.write(0, zero.data(), zero.size(), command_deadline);
-  // clear() gives the reservation back with all registrations; when we got nowhere, only our own is
-  // withdrawn.
-  Status given_back = done ? lun.clear(own, command_deadline) : lun.register_key(own, {}, command_deadline);
-  return done ? given_back : done;
 }
 
 // A running cluster may overwrite older versions at any time, so only its newest versions are checked.
@@ -262,7 +237,8 @@ Status wipe_quorum(const NodeConfig& config) {
             "Cannot wipe quorum disk {}: the disk is in use by a node that still writes disk heartbeats",
             device->name()),
         0, "Stop all nodes first with: holdfast cluster shutdown");
-  if (device->lun()) return wipe_lun(*device->lun(), config, content.epoch);
+  const std::string zero(size_t{1} << 20, '\0');  // as much as `cluster create` checks for other data
+  if (device->lun()) return overwrite_start(*device->lun(), config, content.epoch, zero);
   std::error_code error;
   std::filesystem::remove(config.quorum.device, error);
   if (error)

@@ -8,12 +8,14 @@
 #include <cerrno>
 #include <ctime>
 #include <functional>
+#include <optional>
 #include <random>
 
 #include "base/crc32c.h"
 #include "base/disk_identity.h"
 #include "base/text/shell_word.h"
 #include "base/version.h"
+#include "base/witness_name.h"
 #include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/clear_all.h"
@@ -29,6 +31,7 @@
 #include "model/state/nodes.h"
 #include "storage/quorum/nvme_quorum.h"
 #include "storage/quorum/open_lun.h"
+#include "storage/quorum/witness_survey.h"
 
 namespace holdfast {
 namespace {
@@ -176,13 +179,62 @@ Status write_padded(scsi::Lun& lun, uint64_t offset, std::string bytes) {
   return {};
 }
 
-bool holds(scsi::Lun& lun, const core::FileVersion& version) {
+// Returns nothing unless the LUN has the version intact.
+std::optional<std::string> read_version(scsi::Lun& lun, const core::FileVersion& version) {
   std::string bytes(core::round_up_block(version.place.size_bytes), '\0');
   for (size_t at = 0; at < bytes.size(); at += write_bytes)
     if (!lun.read(version.place.offset_bytes + at, bytes.data() + at,
                   std::min(write_bytes, bytes.size() - at), deadline))
-      return false;
-  return crc32c(bytes.data(), version.place.size_bytes) == version.crc;
+      return std::nullopt;
+  bytes.resize(version.place.size_bytes);
+  if (crc32c(bytes.data(), bytes.size()) != version.crc) return std::nullopt;
+  return bytes;
+}
+
+// Adds the versions that `files` lacks from any witness that has them.
+Status salvage_files(const std::vector<FoundWitness>& witnesses, const core::Tree& tree,
+                     google::protobuf::RepeatedPtrField<disk::BackupFiles>* files) {
+  for (const auto& witness : witnesses) {
+    if (!witness.superblock) continue;
+    HOLDFAST_TRY(const auto lun, open_beside_service(witness.config));
+    for (const auto& resource : tree.children("resources"))
+      for (const auto& version : core::versions_of(tree, resource)) {
+        const auto is_same = [&](const auto& entry) {
+          return entry.resource() == resource && entry.version() == version.number;
+        };
+        auto bytes = std::ranges::any_of(*files, is_same) ? std::nullopt : read_version(*lun, version);
+        if (!bytes) continue;
+        auto* entry = files->Add();
+        entry->set_resource(resource);
+        entry->set_version(version.number);
+        entry->set_data(std::move(*bytes));
+      }
+  }
+  return {};
+}
+
+// The old witnesses must not form a second cluster beside the rebuilt quorum on `lun`.
+Status redirect_witnesses(const std::vector<FoundWitness>& witnesses, scsi::Lun& lun,
+                          const NodeConfig& config) {
+  if (witnesses.empty()) return {};
+  HOLDFAST_TRY(const auto head, read_head(lun));
+  for (const auto& witness : witnesses) {
+    if (!witness.superblock) continue;
+    if (auto done =
+            redirect_witness(witness, core::decode_superblocks(head).superblock, public_device_name(config));
+        !done)
+      return fail(done.error().code,
+                  fmt::format("Cannot redirect witness {} to the rebuilt quorum: {}", witness.device,
+                              done.error().message),
+                  0, "Repair or disconnect that witness, and repeat the command before you start any node");
+  }
+  return {};
+}
+
+// Commands must know from the database which node has the only witness.
+void record_file_witness(const NodeConfig& config, Sequence now, core::Tree* tree) {
+  if (is_file_witness(config.quorum.device))
+    tree->apply(core::Edit().set("cluster", core::cluster::QuorumDevice, config.quorum.device).done(), now);
 }
 
 // Skips the data disks that this node cannot read.
@@ -271,6 +323,7 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
   auto transaction = core::initial_database(initial);
   RETURN_IF_ERROR(tree.check(transaction));
   tree.apply(transaction, Sequence{1});
+  record_file_witness(config, Sequence{1}, &tree);
   disk::Checkpoint checkpoint;
   checkpoint.set_sequence(1);
   checkpoint.set_last_epoch(1);
@@ -285,12 +338,20 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
                                                 const disk::Checkpoint& replica, bool force,
                                                 const std::function<void(const std::string&)>& warn) {
   disk::Checkpoint state = source.state();
-  const auto& files = source.files();
+  auto files = source.files();
   core::Tree tree, known;
   RETURN_IF_ERROR(tree.load(state.tree()));
   RETURN_IF_ERROR(known.load(replica.tree()));
   uint64_t epoch = std::max(state.last_epoch(), replica.last_epoch());
   uint64_t created_ms = std::max(core::quorum_created_ms(tree), core::quorum_created_ms(known));
+  const auto witnesses = find_witnesses(config);
+  RETURN_IF_ERROR(as_format_error(config, check_no_live_owner(witnesses)));
+  for (const auto& witness : witnesses) {
+    if (!witness.superblock) continue;
+    epoch = std::max(epoch, witness.superblock->epoch());
+    created_ms = std::max(created_ms, witness.superblock->created_wall_ms());
+  }
+  RETURN_IF_ERROR(salvage_files(witnesses, tree, &files));
   const auto ours = [&](scsi::Lun& lun) -> Status {
     HOLDFAST_TRY(const auto capabilities, lun.capabilities(deadline));
     for (const core::Tree* database : {&tree, &known})
@@ -337,6 +398,7 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
                 highest_key_on_disks(config, tree)});
   superblock.set_created_wall_ms(std::max(superblock.created_wall_ms(), created_ms + 1));
   core::prepare_rebuilt_database(superblock, key_counter, Sequence{state.sequence()}, &tree);
+  record_file_witness(config, Sequence{state.sequence()}, &tree);
   const auto content = [&](const std::string& resource, const core::FileVersion& version) {
     return std::find_if(files.begin(), files.end(), [&](const disk::BackupFiles& entry) {
       return entry.resource() == resource && entry.version() == version.number;
@@ -346,7 +408,7 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
   std::vector<Piece> pieces;
   for (const auto& [resource, version] : core::relocate_versions(
            core::file_region(superblock, lun->size_bytes()),
-           [&](const core::FileVersion&version) { return holds(*lun, version); },
+           [&](const core::FileVersion&version) { return read_version(*lun, version).has_value(); },
            [&](const std::string&resource, const core::FileVersion&version) {
              return content(resource, version) != files.end();
            },
@@ -357,6 +419,7 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
     return write_quorum(*lun, superblock, std::move(state), epoch, shown_device(config.quorum.device),
                         pieces);
   }));
+  RETURN_IF_ERROR(redirect_witnesses(witnesses, *lun, config));
   return gone;
 }
 

@@ -6,11 +6,13 @@
 #include "frontends/cli/cluster/new_node.h"
 #include "frontends/cli/common/actions.h"
 #include "iscsi/block/disk_name.h"
+#include "model/state/witnesses.h"
 #include "ops/input/time_zone.h"
 #include "ops/session/output.h"
 #include "ops/session/read.h"
 #include "ops/session/redact.h"
 #include "pki/sealed_box.h"
+#include "storage/quorum/witness_survey.h"
 
 namespace holdfast::cli {
 namespace {
@@ -133,6 +135,12 @@ int cluster_create(Context& context, const CreateOptions& given) {
       "Keep a copy of the CA key {}/authority.key in a safe place. You need it to add nodes.\nNext: holdfast "
       "node add NAME --address NETWORK=ADDRESS\n",
       c->tls_dir);
+  if (o.local_quorum.empty())
+    context.out << fmt::format(
+        "When the nodes have joined, add witnesses, so that the quorum survives any single failure.\n  With "
+        "two nodes:   {}\n  With three nodes: {}\n",
+        core::recommended_set_command({c->node_name, "NAME"}, {public_device_name(*c)}),
+        core::recommended_set_command({c->node_name, "NAME2", "NAME3"}, {}));
   return exit_ok;
 }
 

@@ -9,10 +9,12 @@
 
 #include "base/io/read_file.h"
 #include "base/process/unkillable.h"
+#include "base/witness_name.h"
 #include "frontends/cli/cluster/new_node.h"
 #include "frontends/cli/common/actions.h"
 #include "iscsi/nvme/records.h"
 #include "model/codes/released_text.h"
+#include "model/lun/survival.h"
 #include "model/properties/fields.h"
 #include "netaddr/names/hosts.h"
 #include "netaddr/names/registration.h"
@@ -23,6 +25,7 @@
 #include "storage/files/file_seal.h"
 #include "storage/files/resource_files.h"
 #include "storage/files/saved_files.h"
+#include "storage/quorum/witness_survey.h"
 #include "storage/replica/replica.h"
 
 namespace holdfast::cli {
@@ -67,6 +70,42 @@ std::string left_elsewhere(const Context& context, const NodeConfig& c) {
   return others ? fmt::format("The other nodes still list '{}' as a member. Log in to one of them, and {}.",
                               c.node_name, evict)
                 : "";
+}
+
+// Passes if no member answers, because the cluster is then down.
+Status check_witness_is_spare(Context& context, const NodeConfig& c) {
+  if (c.quorum.witnesses.empty() && !is_file_witness(c.quorum.device)) return {};
+  const auto status = connect(context).and_then([](auto client) { return client.overview(service_timeout); });
+  if (!status || status->phase() != "member" ||
+      !is_in(c.node_name, core::survival_of(*status, core::witnesses_in(*status)).needed_nodes))
+    return {};
+  return fail(ErrorCode::busy, "the quorum needs the witness on this node", 0,
+              "Move the witness with 'holdfast quorum set DEVICE...', or stop all nodes with: holdfast "
+              "cluster shutdown");
+}
+
+// Returns the wiped devices. A witness on a node may be missing, because it is deleted with that node.
+Result<std::vector<std::string>> wipe_witnesses(Context& context, const NodeConfig& c, bool force) {
+  const auto witnesses = find_witnesses(c);
+  if (witnesses.empty())
+    return context.environment.wipe_quorum(c).map([&] { return std::vector{redact(c.quorum.device)}; });
+  RETURN_IF_ERROR(check_no_live_owner(witnesses));
+  for (const auto& [device, config, superblock, alive] : witnesses) {
+    if (superblock || superblock.error().code == ErrorCode::foreign || !node_of_witness(device).empty())
+      continue;
+    const std::string problem =
+        fmt::format("witness {} cannot be wiped: {}", device, superblock.error().message);
+    if (!force)
+      return fail(superblock.error().code, problem, 0, "Repair the witness, or skip it with --force");
+    print_warning(context, problem);
+  }
+  std::vector<std::string> wiped;
+  for (const auto& witness : witnesses) {
+    if (!witness.superblock) continue;
+    RETURN_IF_ERROR(context.environment.wipe_quorum(witness.config));
+    wiped.push_back(witness.device);
+  }
+  return wiped;
 }
 
 // Names of the cluster in hosts files of this machine, as far as its copy of the database knows them.
@@ -134,15 +173,20 @@ int cluster_destroy(Context& context, const DestroyOptions& o) {
     return refuse({ErrorCode::permission, 0, "only root can change this host", "Run the command as root"});
   auto c = load_node_config(context.config_path);
   if (!c) return refuse(c.error());
+  if (auto spare = o.force ? Status() : check_witness_is_spare(context, *c); !spare)
+    return refuse(spare.error());
   std::string question = fmt::format(
       "This stops node '{}' of cluster '{}' and deletes its configuration, keys and local database",
       c->node_name, c->cluster_name);
-  if (o.wipe_quorum) question += fmt::format(", and wipes the quorum device {}", redact(c->quorum.device));
+  if (o.wipe_quorum)
+    question += !c->quorum.witnesses.empty()
+                    ? ", and wipes all witnesses"
+                    : fmt::format(", and wipes the quorum device {}", redact(c->quorum.device));
   if (int no = confirm(context, question)) return no;
   const std::string elsewhere = o.wipe_quorum ? "" : left_elsewhere(context, *c);
   if (auto stopped = stop_service(context, *c, o.force); !stopped) return refuse(stopped.error());
-  if (o.wipe_quorum)
-    if (auto wiped = context.environment.wipe_quorum(*c); !wiped) return refuse(wiped.error());
+  const auto wiped = o.wipe_quorum ? wipe_witnesses(context, *c, o.force) : std::vector<std::string>();
+  if (!wiped) return refuse(wiped.error());
 
   std::vector<std::string> removed, left, kept;
   for (const char* name : {"authority.pem", "node.pem", "node.key", "authority.key",
@@ -166,10 +210,8 @@ int cluster_destroy(Context& context, const DestroyOptions& o) {
     for (const auto& path : removed) context.out << fmt::format("Removed {}\n", path);
     for (const auto& path : kept) context.out << "kept    " << in_one_line(path) << "\n";
     for (const auto& path : left) context.err << fmt::format("holdfast: Cannot remove {}\n", path);
-    if (o.wipe_quorum)
-      context.out << "wiped   " << redact(c->quorum.device) << "\n";
-    else if (!elsewhere.empty())
-      context.out << elsewhere << "\n";
+    for (const auto& device : *wiped) context.out << "wiped   " << device << "\n";
+    if (!elsewhere.empty()) context.out << elsewhere << "\n";
   }
   return left.empty() ? exit_ok : exit_failed;
 }

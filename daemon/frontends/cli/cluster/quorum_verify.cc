@@ -1,12 +1,17 @@
 // `holdfast quorum verify` and `rebuild`: the quorum LUN without the service.
+#include <algorithm>
 #include <iostream>
 #include <nlohmann/json.hpp>
+#include <set>
 
+#include "base/witness_name.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
+#include "iscsi/block/disk_name.h"
 #include "model/configuration/backup.h"
 #include "model/configuration/rebuild.h"
 #include "model/lun/store.h"
+#include "model/lun/witness_set.h"
 #include "model/state/nodes.h"
 #include "ops/backup/backup.h"
 #include "ops/session/output.h"
@@ -14,12 +19,116 @@
 #include "ops/session/service.h"
 #include "storage/files/file_seal.h"
 #include "storage/quorum/quorum_device.h"
+#include "storage/quorum/witness_survey.h"
 #include "storage/replica/replica.h"
 
 namespace holdfast::cli {
 namespace {
 
-Json json_of(const QuorumFindings& f, uint64_t replica) {
+struct VerifiedWitness {
+  std::string device;
+  bool good = false;
+  uint64_t last_sequence = 0;
+};
+
+Result<QuorumFindings> verify_witness(const std::vector<FoundWitness>& found, const disk::Witness& witness) {
+  Error problem{ErrorCode::corrupt, 0, "the witness has lost its data", ""};
+  for (const auto& one : found) {
+    if (one.superblock && one.superblock->witness_id() == witness.id() && !witness.lost())
+      return verify_quorum(one.config);
+    if (!one.superblock && one.device == witness.device()) problem = one.superblock.error();
+  }
+  return fail(problem);
+}
+
+// Returns the findings of the newest log, with the problems of all witnesses. A usable quorum needs a
+// majority.
+Result<QuorumFindings> verify_majority(NodeConfig config, std::vector<VerifiedWitness>* verified) {
+  if (config.quorum.witnesses.empty()) {
+    auto only = verify_quorum(config);
+    if (!only || !only->head.superblock.has_witnesses()) return only;
+    config.quorum.witnesses = {public_device_name(config)};
+  }
+  const auto found = find_witnesses(config);
+  const disk::Superblock newest = newest_superblock(found);
+  if (!newest.has_witnesses()) {
+    const auto only = std::ranges::find_if(found, [&](const auto& one) {
+      return one.superblock && one.superblock->log_id() == newest.log_id() &&
+             one.superblock->moved_to().empty();
+    });
+    return verify_quorum(only != found.end() ? only->config : config);
+  }
+  const auto rank = [](const QuorumFindings& f) {
+    return std::tuple(f.usable, f.head.superblock.ballot(), f.last_sequence);
+  };
+  QuorumFindings best;
+  std::vector<std::string> problems;
+  std::set<uint64_t> good;
+  for (const auto& witness : core::all_witnesses(newest.witnesses())) {
+    QuorumFindings one;
+    if (auto read = verify_witness(found, witness))
+      one = std::move(*read);
+    else
+      one.problems = {read.error().message};
+    for (const auto& problem : one.problems) problems.push_back(with_reason(witness.device(), problem));
+    verified->push_back({witness.device(), one.usable, one.last_sequence});
+    if (one.usable) good.insert(witness.id());
+    if (rank(one) > rank(best)) best = std::move(one);
+  }
+  best.head.superblock = newest;
+  best.problems = std::move(problems);
+  best.alive = std::ranges::any_of(found, &FoundWitness::alive);
+  best.usable =
+      core::has_majority(newest.witnesses(), [&](const disk::Witness& w) { return good.contains(w.id()); });
+  return best;
+}
+
+const char* conclusion(const QuorumFindings& f, bool has_several) {
+  if (has_several)
+    return !f.usable ? "The cluster cannot start: too few witnesses are valid. Repair them, or read: "
+                       "holdfast quorum rebuild --help"
+           : f.problems.empty() ? "All witnesses are valid: nothing is damaged."
+                                : "The cluster can start, because a majority of the witnesses is valid.";
+  if (!f.usable)
+    return "The cluster cannot start from this quorum LUN. Read about the repair with: holdfast quorum "
+           "rebuild --help";
+  if (f.problems.empty()) return "The quorum LUN is valid: nothing is damaged.";
+  return f.files_damaged
+             ? "The cluster can start, but checkpointed files are damaged."
+             : "The quorum LUN is damaged, but has all acknowledged updates. The next start repairs it.";
+}
+
+// Makes `device` the quorum device, and keeps all earlier devices as witnesses.
+void choose_device(const std::string& device, NodeConfig* config) {
+  auto witnesses = config->quorum.witnesses;
+  if (config->quorum.kind != "local") witnesses.push_back(public_device_name(*config));
+  config->quorum = quorum_on(*config, disk::name_for_every_boot(device));
+  config->quorum.witnesses = std::move(witnesses);
+}
+
+// Fails while a witness has a live owner. Warns of the witnesses that the rebuild cannot overwrite.
+Status check_old_witnesses(Context& c, const NodeConfig& config) {
+  const auto witnesses = find_witnesses(config);
+  if (auto idle = check_no_live_owner(witnesses); !idle)
+    return fail("Cannot rebuild the quorum", idle.error());
+  std::vector<std::string> silent;
+  for (const auto& witness : witnesses)
+    if (!witness.superblock && witness.superblock.error().code != ErrorCode::foreign)
+      silent.push_back(witness.device);
+  if (!silent.empty())
+    print_warning(
+        c, fmt::format(
+               "These witnesses do not answer: {}. If they are a majority, a node that reaches them can run "
+               "a second cluster, which can destroy data. "
+               "Keep holdfastd stopped on each other node until [quorum] in its holdfast.toml names only {}",
+               join(silent), public_device_name(config)));
+  return {};
+}
+
+Json json_of(const QuorumFindings& f, const std::vector<VerifiedWitness>& verified, uint64_t replica) {
+  Json witnesses = Json::array();
+  for (const auto& one : verified)
+    witnesses.push_back({{"device", one.device}, {"good", one.good}, {"last_sequence", one.last_sequence}});
   Json problems = Json::array(), updates = Json::array();
   for (const auto& problem : f.problems) problems.push_back(problem);
   for (const auto& u : f.updates)
@@ -38,7 +147,8 @@ Json json_of(const QuorumFindings& f, uint64_t replica) {
           {"log_used_bytes", f.log_used_bytes},
           {"log_size_bytes", f.head.superblock.log_size_bytes()},
           {"problems", problems},
-          {"updates", updates}};
+          {"updates", updates},
+          {"witnesses", witnesses}};
 }
 
 // A replica is a backup without files.
@@ -79,14 +189,18 @@ Status seal_files(const NodeConfig& config, disk::Backup* backup) {
 int quorum_verify(Context& c, const VerifyOptions& o) {
   auto config = load_node_config(c.config_path);
   if (!config) return report(c, config.error());
-  if (!o.device.empty()) config->quorum.device = o.device;
-  auto found = verify_quorum(*config);
+  if (is_file_witness(o.device) || (!o.device.empty() && is_file_witness(config->quorum.device)))
+    choose_device(o.device, &*config);
+  else if (!o.device.empty())
+    config->quorum.device = o.device;
+  std::vector<VerifiedWitness> witnesses;
+  auto found = o.device.empty() ? verify_majority(*config, &witnesses) : verify_quorum(*config);
   if (!found) return report(c, found.error());
   // What this node could restore it from.
   const auto replica = Replica::load(config->replica_path());
   const uint64_t known = replica ? replica->sequence() : 0;
   if (c.json) {
-    print_json(c.out, json_of(*found, known));
+    print_json(c.out, json_of(*found, witnesses, known));
     return found->usable ? exit_ok : exit_failed;
   }
   const auto& s = found->head.superblock;
@@ -99,19 +213,16 @@ int quorum_verify(Context& c, const VerifyOptions& o) {
                               : ", not in use"),
       found->checkpoint_sequence, found->last_sequence, (found->log_used_bytes >> 10),
       (s.log_size_bytes() >> 10), (replica ? "update " + std::to_string(known) : replica.error().message));
+  for (const auto& one : witnesses)
+    c.out << fmt::format("Witness:      {}, {}\n", one.device,
+                         one.good ? fmt::format("up to update {}", one.last_sequence) : "unusable");
   const size_t shown = std::min<size_t>(o.updates, found->updates.size());
   for (size_t i = found->updates.size() - shown; i < found->updates.size(); ++i) {
     const auto& u = found->updates[i];
     c.out << "  " << u.sequence() << "  " << wall_time(u.wall_time_ms()) << "  " << u.cause() << "\n";
   }
   for (const auto& problem : found->problems) c.out << "  ! " << problem << "\n";
-  c.out << (found->usable ? found->problems.empty() ? "The quorum LUN is valid: nothing is damaged.\n"
-                            : found->files_damaged
-                                ? "The cluster can start, but checkpointed files are damaged.\n"
-                                : "The quorum LUN is damaged, but has all acknowledged updates. The next "
-                                  "start repairs it.\n"
-                          : "The cluster cannot start from this quorum LUN. Read about the repair with: "
-                            "holdfast quorum rebuild --help\n");
+  c.out << conclusion(*found, witnesses.size() > 1) << "\n";
   return found->usable ? exit_ok : exit_failed;
 }
 
@@ -140,6 +251,8 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
   *backup->mutable_state() = std::move(*state);
   for (const auto& note : notes) c.err << "holdfast: " << in_one_line(note) << "\n";
   warn_of_missing_files(c, *backup);
+  if (!o.device.empty()) choose_device(o.device, &*config);
+  if (auto idle = check_old_witnesses(c, *config); !idle) return report(c, idle.error());
   // A holder that still writes would be robbed.
   if (auto content = c.environment.inspect_quorum(*config); content && content->alive)
     return report(c,
@@ -155,14 +268,19 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
   for (const auto& node : core::all_nodes(tree)) nodes.push_back(node.name);
   if (int no = confirm(
           c, fmt::format("This overwrites the quorum LUN {} with {}, as of {}. Later changes are lost. The "
-                         "cluster will have the nodes {}. holdfastd must be stopped on all of them",
-                         redact(config->quorum.device), source, what, join(nodes, ", "))))
+                         "cluster will have the nodes {}. holdfastd must be stopped on all of them{}",
+                         redact(config->quorum.device), source, what, join(nodes, ", "),
+                         config->quorum.witnesses.empty() ? "" : ". All other witnesses are removed")))
     return no;
   if (auto sealed = seal_files(*config, &*backup); !sealed) return report(c, sealed.error());
   const auto without = rebuild_quorum(*config, *backup, replica, o.force, [&](const std::string& text) {
     c.err << "holdfast: " << in_one_line(text) << "\n";
   });
   if (!without) return report(c, without.error());
+  if (!o.device.empty() || !config->quorum.witnesses.empty()) {
+    config->quorum.witnesses.clear();
+    if (auto saved = save_quorum(config->quorum, c.config_path); !saved) return report(c, saved.error());
+  }
   if (c.json) {
     print_json(c.out, Json{{"done", true}, {"state", what}, {"files_lost", *without}, {"nodes", nodes}});
     return exit_ok;

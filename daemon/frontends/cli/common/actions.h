@@ -36,7 +36,6 @@ int cluster_maintenance(Context&, const ChangeOptions&);
 int cluster_shutdown(Context&, const ChangeOptions&);
 int cluster_upgrade(Context&, const ChangeOptions&);
 int quorum_move(Context&, const ChangeOptions&);
-int quorum_replace(Context&, const ChangeOptions&);
 int node_pause(Context&, const ChangeOptions&);
 int node_resume(Context&, const ChangeOptions&);
 int node_maintenance(Context&, const ChangeOptions&);
@@ -220,10 +219,18 @@ struct VerifyOptions {
 };
 int quorum_verify(Context&, const VerifyOptions&);
 struct RebuildOptions {
-  std::string from;  // a backup; empty: the replica of this node
+  std::string device;  // empty: the configured device
+  std::string from;    // a backup; empty: the replica of this node
   bool force = false;
 };
 int quorum_rebuild(Context&, const RebuildOptions&);
+
+// quorum_set.cc
+struct QuorumSetOptions {
+  std::vector<std::string> devices;
+};
+int quorum_set(Context&, const QuorumSetOptions&);
+int quorum_replace(Context&, const ChangeOptions&);  // `object` is the old witness, if there are several
 
 // disk_*.cc
 struct ProbeOptions {

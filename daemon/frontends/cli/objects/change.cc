@@ -4,16 +4,13 @@
 #include "base/text/env_file.h"
 #include "base/text/saved_text.h"
 #include "frontends/cli/common/actions.h"
-#include "iscsi/block/disk_name.h"
 #include "model/database/tree.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "ops/input/time_zone.h"
 #include "ops/input/unit_check.h"
 #include "ops/session/read.h"
-#include "ops/session/redact.h"
 #include "ops/session/service.h"
-#include "storage/quorum/nvme_quorum.h"
 
 namespace holdfast::cli {
 namespace {
@@ -213,22 +210,6 @@ int cluster_shutdown(Context& c, const ChangeOptions& o) {
 
 int quorum_move(Context& c, const ChangeOptions& o) {
   return run(c, make(C::QUORUM_MOVE, o), o, true, fmt::format("the quorum moved to {}", o.target));
-}
-
-int quorum_replace(Context& c, const ChangeOptions& typed) {
-  auto device = read_word(c, typed.target);
-  if (!device) return report(c, device.error(), exit_usage);
-  ChangeOptions o = typed;
-  o.target = disk::name_for_every_boot(*device);
-  if (int no =
-          confirm_on_terminal(c, fmt::format("This overwrites the LUN {} with the quorum", redact(o.target))))
-    return no;
-  // Without access to the node's files, the earlier test of `disk reserve --quorum` must suffice.
-  if (const auto config = load_node_config(c.config_path))
-    if (auto checked = check_new_nvme_quorum(o.target, cluster_tag(config->cluster_id)); !checked)
-      return report(c, fail(fmt::format("Cannot move the quorum to {}", o.target), checked.error()).value());
-  return run(c, make(C::QUORUM_REPLACE, o), o, true,
-             fmt::format("The quorum is now on {}", redact(o.target)));
 }
 
 int node_pause(Context& c, const ChangeOptions& o) {

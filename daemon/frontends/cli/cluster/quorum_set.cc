@@ -1,0 +1,116 @@
+// `holdfast quorum set` and `replace`: change the devices of the quorum while the cluster runs.
+#include <algorithm>
+#include <ostream>
+
+#include "base/disk_identity.h"
+#include "base/witness_name.h"
+#include "frontends/cli/common/actions.h"
+#include "iscsi/block/disk_name.h"
+#include "model/lun/survival.h"
+#include "ops/session/read.h"
+#include "ops/session/redact.h"
+#include "ops/session/service.h"
+#include "storage/quorum/nvme_quorum.h"
+
+namespace holdfast::cli {
+namespace {
+
+// A present witness keeps its name, because a dead disk cannot be resolved.
+std::string witness_name(const std::string& typed, const std::vector<std::string>& present) {
+  return is_file_witness(typed) || is_in(typed, present) ? typed : disk::name_for_every_boot(typed);
+}
+
+Status test_new_device(const Context& c, const std::string& device) {
+  // Without access to the node's files, the earlier test of `disk reserve --quorum` must suffice.
+  const auto config = load_node_config(c.config_path);
+  if (!config || is_file_witness(device)) return {};
+  if (auto checked = check_new_nvme_quorum(device, cluster_tag(config->cluster_id)); !checked)
+    return fail(fmt::format("Cannot move the quorum to {}", device), checked.error());
+  return {};
+}
+
+struct SetPreview {
+  std::string text;
+  std::vector<std::string> formatted;
+};
+
+SetPreview preview_set(const api::Status& status, const std::vector<std::string>& devices) {
+  SetPreview out;
+  const auto present = core::witnesses_in(status);
+  std::vector<api::WitnessStatus> wanted;
+  for (const auto& device : devices) {
+    const auto old = std::ranges::find_if(present, [&](const auto& w) { return w.device() == device; });
+    const bool stays = old != present.end() && old->state() != "lost";
+    out.text += fmt::format("  {:7}{}\n", stays ? "keep" : old != present.end() ? "format" : "add", device);
+    wanted.push_back(stays ? *old : api::WitnessStatus());
+    if (stays) continue;
+    wanted.back().set_device(device);
+    wanted.back().set_state("current");
+    out.formatted.push_back(device);
+  }
+  for (const auto& old : present)
+    if (!is_in(old.device(), devices)) out.text += fmt::format("  remove {}\n", old.device());
+  const core::Survival survival = core::survival_of(status, wanted);
+  out.text += fmt::format("With this set, the cluster survives {}.\n", survival.text);
+  for (const auto& shared : survival.shared) out.text += fmt::format("WARNING: {}\n", shared);
+  if (devices.size() > 1 && std::ranges::none_of(devices, [](const auto& device) { return node_of_witness(device).empty(); }))
+    out.text += fmt::format("One node alone cannot run: {} of these machines must be on.\n", devices.size() / 2 + 1);
+  if (!out.formatted.empty())
+    out.text += "The administrator of a witness is trusted like that of an array, and can read and change the cluster database.\n";
+  return out;
+}
+
+// With `old`, the typed devices replace only that witness.
+int change_witnesses(Context& c, const std::vector<std::string>& typed, const std::string& old) {
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  const auto status = client->overview(service_timeout);
+  if (!status) return report_service(c, status.error());
+  const auto present = core::witness_devices_in(*status);
+  auto devices = old.empty() ? std::vector<std::string>() : present;
+  if (!old.empty() && std::erase(devices, witness_name(old, present)) == 0)
+    return report(c, {ErrorCode::not_found, 0,
+                      fmt::format("Cannot replace witness {}: the witnesses are {}", shown_device(old), join(present)),
+                      "Repeat the command with one of these devices after --old"});
+  for (const auto& device : typed) devices.push_back(witness_name(device, present));
+
+  api::WhatIf trial;
+  api::Command& command = *trial.add_commands();
+  command.set_verb(api::Command::QUORUM_SET);
+  api::Property& list = *command.add_properties();
+  list.set_name("Witnesses");
+  list.set_is_list(true);
+  list.mutable_list()->Assign(devices.begin(), devices.end());
+  if (const auto valid = client->what_if(trial, service_timeout); !valid) return report_service(c, valid.error());
+
+  const SetPreview preview = preview_set(*status, devices);
+  if (!c.json) c.out << preview.text << std::flush;
+  if (const int no = confirm(c, preview.formatted.empty() ? "This sets the witnesses of the quorum"
+                                                          : fmt::format("This overwrites {} with the quorum", join(preview.formatted))))
+    return no;
+  for (const auto& device : preview.formatted)
+    if (auto fit = test_new_device(c, device); !fit) return report(c, fit.error());
+  return run_command(c, command, true, fmt::format("The quorum is now on {}", join(devices)));
+}
+
+}  // namespace
+
+int quorum_set(Context& c, const QuorumSetOptions& o) {
+  return change_witnesses(c, o.devices, "");
+}
+
+int quorum_replace(Context& c, const ChangeOptions& o) {
+  const auto typed = read_word(c, o.target);
+  if (!typed) return report(c, typed.error(), exit_usage);
+  if (!o.object.empty()) return change_witnesses(c, {*typed}, o.object);
+  const std::string device = witness_name(*typed, {});
+  if (const int no = confirm_on_terminal(c, fmt::format("This overwrites the LUN {} with the quorum", redact(device))))
+    return no;
+  if (auto fit = test_new_device(c, device); !fit) return report(c, fit.error());
+  api::Command command;
+  command.set_verb(api::Command::QUORUM_REPLACE);
+  command.set_target(device);
+  return run_command(c, command, true, fmt::format("The quorum is now on {}", redact(device)));
+}
+
+}  // namespace holdfast::cli
