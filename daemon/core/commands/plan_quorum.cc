@@ -5,6 +5,7 @@
 #include "model/lun/witness_set.h"
 #include "model/properties/fields.h"
 #include "model/state/disks.h"
+#include "model/state/witnesses.h"
 
 namespace holdfast::core {
 
@@ -32,7 +33,8 @@ Status Planner::check_quorum_device(const std::string& device) {
   if (!device.starts_with("iscsi://") && !device.starts_with("/dev/"))
     return refuse(ErrorCode::invalid_argument,
                   fmt::format("'{}' does not identify the same LUN on every node", shown_device(device)),
-                  "Use iscsi://ADDRESS:PORT/TARGET/LUN or /dev/disk/by-id/…");
+                  "Use iscsi://ADDRESS:PORT/TARGET/LUN or /dev/disk/by-id/…. For a file witness, use "
+                  "node:NAME or witness://…");
   if (device.starts_with("iscsi://") && device.find('@') != std::string::npos)
     return refuse(ErrorCode::invalid_argument, "the URL contains a secret, which all users could then read",
                   "Omit the login. Each node keeps the login of its current quorum device");
@@ -56,7 +58,7 @@ Status Planner::quorum_replace() {
   rely_on("cluster", cluster::Witnesses);
   if (witnesses.size() > 1)
     return refuse(ErrorCode::invalid_argument, fmt::format("the quorum has {} witnesses", witnesses.size()),
-                  "Name the whole new set with: holdfast quorum set DEVICE...");
+                  "Name the witness to replace with: holdfast quorum replace DEVICE --old WITNESS");
   if (!witnesses.empty() || is_file_witness(device) || tree_.find_value("cluster", cluster::WantedWitnesses))
     return want_witnesses({device});
   rely_on("cluster", cluster::WantedWitnesses);
@@ -87,6 +89,7 @@ Status Planner::want_witnesses(const std::vector<std::string>& devices) {
   if (tree_.get("cluster", cluster::FunctionalLevel) < level_of_witnesses)
     return refuse(ErrorCode::unsupported, "an earlier release does not support witnesses",
                   "Upgrade all nodes, then run: holdfast cluster upgrade");
+  std::vector<std::string> leaving;
   for (const auto& device : devices) {
     if (device.size() > witness_name_bytes_max)
       return refuse(ErrorCode::invalid_argument,
@@ -103,7 +106,13 @@ Status Planner::want_witnesses(const std::vector<std::string>& devices) {
       return refuse(ErrorCode::not_found, fmt::format("node '{}' does not exist", node_of_witness(device)),
                     "List the nodes with: holdfast node list");
     edit_.require_key(node_path(node));
+    for (const auto name : Names{node::Stopping, node::FencedAsMember}) rely_on(node_path(node), name);
+    if (!lasting_members(tree_, context_.members).contains(node)) leaving.push_back(device);
   }
+  if (2 * leaving.size() > devices.size())
+    return refuse(ErrorCode::busy,
+                  fmt::format("the majority would need a node that is down or stopping ({})", join(leaving)),
+                  "Start that node, or choose another witness");
   const auto under_way = tree_.get("cluster", cluster::WantedWitnesses);
   if (tree_.find_value("cluster", cluster::QuorumReplaceBy) || (!under_way.empty() && under_way != devices))
     return refuse(ErrorCode::busy, "another change of the quorum is running",

@@ -16,27 +16,36 @@ void warn_of_witness(const api::WitnessStatus& witness, api::Status* status) {
   constexpr int32_t down = 1;
   const std::string& device = witness.device();
   const WarningSubject subject{.node = std::string(node_of_witness(device))};
-  const auto node = std::ranges::find_if(status->nodes(), [&](const auto& n) { return n.name() == subject.node; });
+  const auto node =
+      std::ranges::find_if(status->nodes(), [&](const auto& n) { return n.name() == subject.node; });
   const bool is_on_node = node != status->nodes().end();
   if (!subject.node.empty() && !is_on_node)
     return warn(status, warning::witness_lost, subject,
-                fmt::format("witness {} is on an evicted node. Replace it with: {}", device, recommended_set_command(*status)));
+                fmt::format("witness {} is on an evicted node. Replace it with: {}", device,
+                            recommended_set_command(*status)));
   if (witness.state() == "lost")
     return warn(status, warning::witness_lost, subject,
-                fmt::format("witness {} has lost its data, and no longer counts. Format it again with: {}", device,
-                            quorum_set_command(witness_devices_in(*status))));
+                fmt::format("witness {} has lost its data, and no longer counts. Format it again with: {}",
+                            device, quorum_set_command(witness_devices_in(*status))));
   if (is_on_node && node->state() == down) return;  // The node has its own warning.
   if (witness.state() == "unreachable")
     warn(status, warning::witness_failed, subject,
-         is_on_node ? fmt::format("witness {} does not answer. Run on that node: systemctl status holdfast-witness", device)
-                    : fmt::format("witness {} does not answer. Repair it, or run: holdfast quorum replace DEVICE --old {}", device, shell_word(device)));
+         is_on_node
+             ? fmt::format("witness {} does not answer. Run on that node: systemctl status holdfast-witness",
+                           device)
+             : fmt::format(
+                   "witness {} does not answer. Repair it, or run: holdfast quorum replace DEVICE --old {}",
+                   device, shell_word(device)));
   else if (!witness.unreachable_from().empty())
     warn(status, warning::witness_failed, subject,
-         fmt::format("witness {} is unreachable from {}. Show the cause with: holdfast --node {} quorum status", device,
-                     join(witness.unreachable_from()), witness.unreachable_from(0)));
+         fmt::format(
+             "witness {} is unreachable from {}. Show the cause with: holdfast --node {} quorum status",
+             device, join(witness.unreachable_from()), witness.unreachable_from(0)));
   else if (witness.state() == "behind")
     warn(status, warning::witness_failed, subject,
-         fmt::format("witness {} lacks the latest updates. If this lasts, check it with: holdfast quorum verify", device));
+         fmt::format(
+             "witness {} lacks the latest updates. If this lasts, check it with: holdfast quorum verify",
+             device));
 }
 
 }  // namespace
@@ -51,10 +60,12 @@ void describe_witnesses(api::Status* status) {
     for (const auto& witness : witnesses) warn_of_witness(witness, status);
   else if (!survival.needed_nodes.empty())
     warn(status, warning::witnesses_shared, {.node = survival.needed_nodes.front()},
-         fmt::format("the only witness is on node '{}', so the loss of that node stops all groups. Add witnesses with: {}",
+         fmt::format("the only witness is on node '{}', so the loss of that node stops all groups. Add "
+                     "witnesses with: {}",
                      survival.needed_nodes.front(), recommended_set_command(*status)));
   for (const auto& shared : survival.shared)
-    warn(status, warning::witnesses_shared, {}, shared + ". Move one with: holdfast quorum replace DEVICE --old WITNESS");
+    warn(status, warning::witnesses_shared, {},
+         shared + ". Move one with: holdfast quorum replace DEVICE --old WITNESS");
 }
 
 }  // namespace holdfast::core

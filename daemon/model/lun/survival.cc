@@ -24,21 +24,27 @@ std::vector<std::string> host_names_of(const std::string& device) {
   if (!is_lun_url(device) && !device.starts_with(outside_witness_prefix)) return names;
   for (const auto& url : each_portal(device)) {
     const std::string rest = to_lower_ascii(std::string(without_login(url)));
-    names.push_back(rest.starts_with('[') ? rest.substr(1, rest.find(']') - 1) : rest.substr(0, rest.find_first_of(":/")));
+    names.push_back(rest.starts_with('[') ? rest.substr(1, rest.find(']') - 1)
+                                          : rest.substr(0, rest.find_first_of(":/")));
   }
   return names;
 }
 
-std::vector<FailureDomain> failure_domains(const api::Status& status, const std::vector<api::WitnessStatus>& witnesses) {
+std::vector<FailureDomain> failure_domains(const api::Status& status,
+                                           const std::vector<api::WitnessStatus>& witnesses) {
   constexpr int32_t up = 0, paused = 2;
   std::vector<FailureDomain> domains;
   for (const auto& node : status.nodes()) {
-    domains.push_back({node.name(), node.state() == up || node.state() == paused, {witness_on(node.name())}, {}});
-    for (const auto& address : node.addresses()) domains.back().names.push_back(address.substr(address.find('=') + 1));
+    domains.push_back(
+        {node.name(), node.state() == up || node.state() == paused, {witness_on(node.name())}, {}});
+    for (const auto& address : node.addresses())
+      domains.back().names.push_back(address.substr(address.find('=') + 1));
   }
   for (const auto& witness : witnesses) {
     const auto names = host_names_of(witness.device());
-    const auto known = std::ranges::find_if(domains, [&](const auto& domain) { return std::ranges::find_first_of(names, domain.names) != names.end(); });
+    const auto known = std::ranges::find_if(domains, [&](const auto& domain) {
+      return std::ranges::find_first_of(names, domain.names) != names.end();
+    });
     FailureDomain& domain = known != domains.end() ? *known : domains.emplace_back();
     domain.names.insert(domain.names.end(), names.begin(), names.end());
     domain.devices.push_back(witness.device());
@@ -78,9 +84,11 @@ Survival survival_of(const api::Status& status, const std::vector<api::WitnessSt
   const auto survives = [&](const FailureDomain& a, const FailureDomain& b) {
     return std::ranges::any_of(domains, [&](const auto& rest) {
       const auto counts = [&](const api::WitnessStatus& w) {
-        return w.state() == "current" && !is_in(w.device(), a.devices) && !is_in(w.device(), b.devices) && !is_in(rest.node, w.unreachable_from());
+        return w.state() == "current" && !is_in(w.device(), a.devices) && !is_in(w.device(), b.devices) &&
+               !is_in(rest.node, w.unreachable_from());
       };
-      return rest.is_member && &rest != &a && &rest != &b && std::ranges::count_if(witnesses, counts) >= majority;
+      return rest.is_member && &rest != &a && &rest != &b &&
+             std::ranges::count_if(witnesses, counts) >= majority;
     });
   };
   Survival out;
@@ -90,7 +98,8 @@ Survival survival_of(const api::Status& status, const std::vector<api::WitnessSt
   bool survives_two = out.spare_witnesses >= 2, survives_some = out.spare_witnesses >= 1;
   for (const auto& domain : domains) {
     if (domain.devices.size() > 1)
-      out.shared.push_back(fmt::format("witnesses {} share an array or a machine, and would fail together", join(domain.devices, " and ")));
+      out.shared.push_back(fmt::format("witnesses {} share an array or a machine, and would fail together",
+                                       join(domain.devices, " and ")));
     for (const auto& second : domains) survives_two = survives_two && survives(domain, second);
     if (survives(domain, domain)) {
       survives_some = survives_some || domain.is_member;

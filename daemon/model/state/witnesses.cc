@@ -34,7 +34,8 @@ bool majority_works(const Tree& tree, const std::vector<std::string>& set, NodeS
 
 std::vector<std::string> witnesses_of(const Tree& tree) {
   auto set = tree.get("cluster", cluster::Witnesses);
-  if (auto only = tree.get("cluster", cluster::QuorumDevice); set.empty() && !only.empty()) set.push_back(std::move(only));
+  if (auto only = tree.get("cluster", cluster::QuorumDevice); set.empty() && !only.empty())
+    set.push_back(std::move(only));
   return set;
 }
 
@@ -43,17 +44,25 @@ std::string witness_on(const std::string& node) {
 }
 
 bool keeps_majority(const Tree& tree, NodeSet off, NodeSet started) {
-  return std::ranges::all_of(witness_sets(tree), [&](const auto& set) { return majority_works(tree, set, off, started); });
+  return std::ranges::all_of(witness_sets(tree),
+                             [&](const auto& set) { return majority_works(tree, set, off, started); });
+}
+
+NodeSet lasting_members(const Tree& tree, NodeSet members) {
+  NodeSet lasting;
+  for (const NodeId id : members)
+    if (!tree.get(node_path(id), node::Stopping) && !tree.get(node_path(id), node::FencedAsMember))
+      lasting.add(id);
+  return lasting;
 }
 
 bool majority_needs(const Tree& tree, NodeSet members, NodeId node) {
   const std::string own = witness_on(node_name(tree, node));
   if (is_in(own, tree.get("cluster", cluster::FailedWitnesses))) return false;
-  NodeSet off = (node_ids(tree) - members) | NodeSet::of(node);
-  for (const NodeId id : members)
-    if (tree.get(node_path(id), node::Stopping) || tree.get(node_path(id), node::FencedAsMember))
-      off.add(id);
-  return std::ranges::any_of(witness_sets(tree), [&](const auto& set) { return is_in(own, set) && !majority_works(tree, set, off, {}); });
+  const NodeSet off = (node_ids(tree) - lasting_members(tree, members)) | NodeSet::of(node);
+  return std::ranges::any_of(witness_sets(tree), [&](const auto& set) {
+    return is_in(own, set) && !majority_works(tree, set, off, {});
+  });
 }
 
 void require_same_majority(const Tree& tree, NodeId node, Edit* edit) {
@@ -61,7 +70,8 @@ void require_same_majority(const Tree& tree, NodeId node, Edit* edit) {
     const Value* value = tree.find_value(key, name);
     value != nullptr ? edit->require_equal(key, name, *value) : edit->require_unset(key, name);
   };
-  for (const auto name : Names{cluster::Witnesses, cluster::WantedWitnesses, cluster::FailedWitnesses, cluster::QuorumDevice, cluster::QuorumReplaceBy})
+  for (const auto name : Names{cluster::Witnesses, cluster::WantedWitnesses, cluster::FailedWitnesses,
+                               cluster::QuorumDevice, cluster::QuorumReplaceBy})
     require("cluster", name);
   for (const auto& set : witness_sets(tree))
     for (const auto& other : all_nodes(tree))
@@ -75,8 +85,10 @@ std::string quorum_set_command(const std::vector<std::string>& devices) {
   return command;
 }
 
-std::string recommended_set_command(const std::vector<std::string>& nodes, const std::vector<std::string>& present) {
-  const auto outside = std::ranges::find_if(present, [](const auto& device) { return node_of_witness(device).empty(); });
+std::string recommended_set_command(const std::vector<std::string>& nodes,
+                                    const std::vector<std::string>& present) {
+  const auto outside =
+      std::ranges::find_if(present, [](const auto& device) { return node_of_witness(device).empty(); });
   if (nodes.size() == 1 && outside != present.end()) return quorum_set_command({*outside});
   std::vector<std::string> set;
   for (const auto& node : nodes)

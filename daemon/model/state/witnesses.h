@@ -17,15 +17,18 @@ std::string witness_on(const std::string& node);
 // True if a majority would work with the machines `off` switched off, and the machines `started` running.
 // During a change, both sets need a majority.
 bool keeps_majority(const Tree& tree, NodeSet off, NodeSet started = {});
-// True if the witness on `node` works, and the others are no majority. A witness does not count if its node is
-// down, stopping or about to be fenced, because that machine may lose its power at any time.
+// Returns the members that are neither stopping nor about to be fenced.
+NodeSet lasting_members(const Tree& tree, NodeSet members);
+// True if the witness on `node` works, and the others are not a majority. Only the witnesses of lasting
+// members count, because any other node may lose its power at any time.
 bool majority_needs(const Tree& tree, NodeSet members, NodeId node);
 // Adds the values that majority_needs() reads as preconditions.
 void require_same_majority(const Tree& tree, NodeId node, Edit* edit);
 
 std::string quorum_set_command(const std::vector<std::string>& devices);
-// Returns the command for the recommended set. Fewer than three nodes keep a device of `present` that is outside
-// the nodes. If there is none, the command has the placeholder DEVICE for two nodes.
-std::string recommended_set_command(const std::vector<std::string>& nodes, const std::vector<std::string>& present);
+// Returns the command for the recommended set. Fewer than three nodes keep a device of `present` that is
+// outside the nodes. If there is none, the command has the placeholder DEVICE for two nodes.
+std::string recommended_set_command(const std::vector<std::string>& nodes,
+                                    const std::vector<std::string>& present);
 
 }  // namespace holdfast::core

@@ -52,7 +52,8 @@ std::vector<FoundWitness> find_witnesses(const NodeConfig& config) {
     known = found.size();
     const disk::Superblock newest = newest_superblock(found);
     if (!newest.moved_to().empty()) add(quorum_on(config, newest.moved_to()));
-    for (const auto& witness : core::all_witnesses(newest.witnesses())) add(quorum_on(config, witness.device()));
+    for (const auto& witness : core::all_witnesses(newest.witnesses()))
+      add(quorum_on(config, witness.device()));
   }
   sleep_for(five_disk_heartbeats);
   for (size_t i = 0; i < found.size(); ++i) {
@@ -119,7 +120,8 @@ Status redirect_witness(const FoundWitness& witness, disk::Superblock rebuilt, c
   rebuilt.set_moved_to(device);
   rebuilt.set_moved_log_id(rebuilt.log_id());
   HOLDFAST_TRY(const auto lun, open_beside_service(witness.config));
-  return overwrite_start(*lun, witness.config, rebuilt.epoch(), core::encode_superblock(rebuilt, 0) + core::encode_superblock(rebuilt, 1));
+  return overwrite_start(*lun, witness.config, rebuilt.epoch(),
+                         core::encode_superblock(rebuilt, 0) + core::encode_superblock(rebuilt, 1));
 }
 
 }  // namespace holdfast

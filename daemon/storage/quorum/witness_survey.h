@@ -31,10 +31,11 @@ Status check_no_live_owner(const std::vector<FoundWitness>& witnesses);
 std::string public_device_name(const NodeConfig& config);
 // Opens the quorum device in a session that does not disturb holdfastd.
 Result<std::unique_ptr<scsi::Lun>> open_beside_service(const NodeConfig& config);
-// Takes the reservation from a dead owner of `epoch`, writes `bytes` at offset 0, and clears all registrations.
+// Takes the reservation from a dead owner of `epoch`, writes `bytes` at offset 0, and clears all
+// registrations.
 Status overwrite_start(scsi::Lun& lun, const NodeConfig& config, uint64_t epoch, const std::string& bytes);
-// Replaces both superblocks of `witness` with a redirect to the quorum `rebuilt` on `device`. Does nothing if the
-// witness is that quorum.
+// Replaces both superblocks of `witness` with a redirect to the quorum `rebuilt` on `device`. Does nothing if
+// the witness is that quorum.
 Status redirect_witness(const FoundWitness& witness, disk::Superblock rebuilt, const std::string& device);
 
 }  // namespace holdfast

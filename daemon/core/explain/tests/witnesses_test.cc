@@ -17,11 +17,15 @@ class OwnMajority : public ::testing::Test {
  protected:
   OwnMajority() { store(cluster::Witnesses, {"node:n1", "node:n2", "node:n3"}); }
   void change(const Edit& edit) { testing_cluster::apply(tree, edit.done()); }
-  void store(const ListField& list, const std::vector<std::string>& devices) { change(Edit().set("cluster", list, devices)); }
+  void store(const ListField& list, const std::vector<std::string>& devices) {
+    change(Edit().set("cluster", list, devices));
+  }
   Result<CommandPlan> plan(const Asked& asked, NodeSet members = NodeSet(7)) const {
     return plan_command(tree, asked.command, testing_cluster::context(members));
   }
-  bool may_stop(const char* node, NodeSet members = NodeSet(7)) const { return plan(Asked(Verb::NODE_STOP, node), members).has_value(); }
+  bool may_stop(const char* node, NodeSet members = NodeSet(7)) const {
+    return plan(Asked(Verb::NODE_STOP, node), members).has_value();
+  }
 
   const NodeSet without_n3{3};
   Tree tree = testing_cluster::small_cluster();
@@ -56,8 +60,19 @@ TEST_F(OwnMajority, ARunningChangeNeedsBothSets) {
   EXPECT_TRUE(may_stop("n3"));
 }
 
+TEST_F(OwnMajority, TheQuorumDoesNotMoveToAStoppingNode) {
+  change(Edit().set("cluster", cluster::FunctionalLevel, uint64_t{5}));
+  const auto set = Asked(Verb::QUORUM_SET, "").with("Witnesses", "node:n2");
+  const auto planned = plan(set);
+  ASSERT_TRUE(testing_cluster::run(tree, Asked(Verb::NODE_STOP, "n2")));
+  EXPECT_FALSE(tree.check(planned.value().transaction));
+  EXPECT_FALSE(plan(set));
+}
+
 TEST_F(OwnMajority, TheOnlyWitnessOfFormat1IsNeeded) {
-  change(Edit().unset("cluster", cluster::Witnesses).set("cluster", cluster::QuorumDevice, std::string("node:n3")));
+  change(Edit()
+             .unset("cluster", cluster::Witnesses)
+             .set("cluster", cluster::QuorumDevice, std::string("node:n3")));
   EXPECT_TRUE(may_stop("n2"));
   EXPECT_FALSE(may_stop("n3"));
   const auto evicted = plan(Asked(Verb::NODE_EVICT, "n3").force(), without_n3);
@@ -74,8 +89,11 @@ TEST_F(OwnMajority, TheWitnessOfAnEvictedNodeDoesNotCount) {
 
 TEST_F(OwnMajority, ANeededNodeIsNotFenced) {
   store(cluster::FenceAgents, {"fence_ipmilan"});
-  change(Edit().set("groups/web", group::Failed, true).set("groups/web", group::StuckGeneration, uint64_t{4}));
-  const auto is_due = [&] { return fence_need(tree, NodeSet(7), NodeId{1}, testing_cluster::wall_time_ms).is_due(); };
+  change(
+      Edit().set("groups/web", group::Failed, true).set("groups/web", group::StuckGeneration, uint64_t{4}));
+  const auto is_due = [&] {
+    return fence_need(tree, NodeSet(7), NodeId{1}, testing_cluster::wall_time_ms).is_due();
+  };
   EXPECT_TRUE(is_due());
   store(cluster::FailedWitnesses, {"node:n2"});
   EXPECT_FALSE(is_due());
@@ -84,7 +102,11 @@ TEST_F(OwnMajority, ANeededNodeIsNotFenced) {
 TEST_F(OwnMajority, ThePreviewMovesNothingWithoutAMajority) {
   api::WhatIf supposed;
   const auto owner_of_web = [&](NodeSet members) {
-    return forecast({tree, members, testing_cluster::wall_time_ms, {}}, supposed, "test").value().moves().rbegin()->to();
+    return forecast({tree, members, testing_cluster::wall_time_ms, {}}, supposed, "test")
+        .value()
+        .moves()
+        .rbegin()
+        ->to();
   };
   supposed.add_fail("n1");
   EXPECT_EQ(owner_of_web(NodeSet(7)), "n3");
@@ -96,7 +118,10 @@ TEST_F(OwnMajority, ThePreviewMovesNothingWithoutAMajority) {
 
 TEST_F(OwnMajority, AWitnessCannotBecomeADataDisk) {
   const std::string lun = "iscsi://192.0.2.7:3260/iqn.2026-11.example:q/1";
-  const auto create = Asked(Verb::RESOURCE_CREATE, "data").with("Group", "db").with("Type", "physical-disk").with("Device", lun);
+  const auto create = Asked(Verb::RESOURCE_CREATE, "data")
+                          .with("Group", "db")
+                          .with("Type", "physical-disk")
+                          .with("Device", lun);
   EXPECT_TRUE(plan(create));
   store(cluster::Witnesses, {"node:n1", "node:n2", lun});
   EXPECT_FALSE(plan(create));

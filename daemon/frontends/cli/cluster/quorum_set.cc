@@ -53,10 +53,14 @@ SetPreview preview_set(const api::Status& status, const std::vector<std::string>
   const core::Survival survival = core::survival_of(status, wanted);
   out.text += fmt::format("With this set, the cluster survives {}.\n", survival.text);
   for (const auto& shared : survival.shared) out.text += fmt::format("WARNING: {}\n", shared);
-  if (devices.size() > 1 && std::ranges::none_of(devices, [](const auto& device) { return node_of_witness(device).empty(); }))
-    out.text += fmt::format("One node alone cannot run: {} of these machines must be on.\n", devices.size() / 2 + 1);
+  if (devices.size() > 1 &&
+      std::ranges::none_of(devices, [](const auto& device) { return node_of_witness(device).empty(); }))
+    out.text +=
+        fmt::format("One node alone cannot run: {} of these machines must be on.\n", devices.size() / 2 + 1);
   if (!out.formatted.empty())
-    out.text += "The administrator of a witness is trusted like that of an array, and can read and change the cluster database.\n";
+    out.text +=
+        "The administrator of a witness is trusted like that of an array, and can read and change the "
+        "cluster database.\n";
   return out;
 }
 
@@ -69,9 +73,10 @@ int change_witnesses(Context& c, const std::vector<std::string>& typed, const st
   const auto present = core::witness_devices_in(*status);
   auto devices = old.empty() ? std::vector<std::string>() : present;
   if (!old.empty() && std::erase(devices, witness_name(old, present)) == 0)
-    return report(c, {ErrorCode::not_found, 0,
-                      fmt::format("Cannot replace witness {}: the witnesses are {}", shown_device(old), join(present)),
-                      "Repeat the command with one of these devices after --old"});
+    return report(
+        c, {ErrorCode::not_found, 0,
+            fmt::format("Cannot replace witness {}: the witnesses are {}", shown_device(old), join(present)),
+            "Repeat the command with one of these devices after --old"});
   for (const auto& device : typed) devices.push_back(witness_name(device, present));
 
   api::WhatIf trial;
@@ -81,12 +86,14 @@ int change_witnesses(Context& c, const std::vector<std::string>& typed, const st
   list.set_name("Witnesses");
   list.set_is_list(true);
   list.mutable_list()->Assign(devices.begin(), devices.end());
-  if (const auto valid = client->what_if(trial, service_timeout); !valid) return report_service(c, valid.error());
+  if (const auto valid = client->what_if(trial, service_timeout); !valid)
+    return report_service(c, valid.error());
 
   const SetPreview preview = preview_set(*status, devices);
   if (!c.json) c.out << preview.text << std::flush;
   if (const int no = confirm(c, preview.formatted.empty() ? "This sets the witnesses of the quorum"
-                                                          : fmt::format("This overwrites {} with the quorum", join(preview.formatted))))
+                                                          : fmt::format("This overwrites {} with the quorum",
+                                                                        join(preview.formatted))))
     return no;
   for (const auto& device : preview.formatted)
     if (auto fit = test_new_device(c, device); !fit) return report(c, fit.error());
@@ -104,7 +111,8 @@ int quorum_replace(Context& c, const ChangeOptions& o) {
   if (!typed) return report(c, typed.error(), exit_usage);
   if (!o.object.empty()) return change_witnesses(c, {*typed}, o.object);
   const std::string device = witness_name(*typed, {});
-  if (const int no = confirm_on_terminal(c, fmt::format("This overwrites the LUN {} with the quorum", redact(device))))
+  if (const int no =
+          confirm_on_terminal(c, fmt::format("This overwrites the LUN {} with the quorum", redact(device))))
     return no;
   if (auto fit = test_new_device(c, device); !fit) return report(c, fit.error());
   api::Command command;
