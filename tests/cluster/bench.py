@@ -1,7 +1,7 @@
 """The figures of the release, measured in network namespaces: `./run bench [SECTION …] [--rounds N] [--json FILE]`.
 
 Sections: move powerloss groups smallest arbitration join killed hung partition frozen forgot locker away garbage idle updates keys files stress
-groups500 drain among sweep idle100 floor short-timeouts short-timeouts-stress sixteen scrape scale clients clients10000 unit thousand.
+groups500 drain among sweep idle100 floor short-timeouts short-timeouts-stress sixteen scrape scale clients clients10000 unit thousand witnesses.
 Without a section: all but `scale`, `smallest`, `stress` and `short-timeouts-stress` (up to half an hour each). Every section prints its figure
 and fails loudly; the exit status is the number of sections that failed. Run it on a machine that does nothing else.
 
@@ -11,6 +11,7 @@ the cluster's settings require are subtracted first. Only safety bounds and the 
 from __future__ import annotations
 
 import argparse
+import contextlib
 import json
 import os
 import pathlib
@@ -23,6 +24,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 from bench_clients import clients, clients10000  # noqa: E402
@@ -32,6 +34,7 @@ from figures import FIGURES, Limit, idle_cost, load, must, report, spread  # noq
 from hfcluster import Cluster, Failure, Node, Prober, boot_now, run, wait_for  # noqa: E402
 from scenario import PORT, make_group, never_twice, online_on  # noqa: E402
 from user_systemd import cluster_with_systemd, kill_unit  # noqa: E402
+from witnesses import WitnessCluster, set_witnesses  # noqa: E402
 
 
 def settled(cluster: Cluster, group: str = "web") -> Node:
@@ -47,6 +50,17 @@ def arbitrations(cluster: Cluster) -> list[float]:
         if node.log.exists():
             found += [int(us) / 1e6 for us in re.findall(r"won \(arbitration took (\d+) us", node.log.read_text())]
     return found
+
+
+@contextlib.contextmanager
+def cluster_on(quorum: str, nodes: int = 3, **options) -> Iterator[Cluster]:
+    """`quorum` is "lun", "three" for three outside witnesses, or "frozen" for the same with the first witness frozen."""
+    with Cluster(nodes, **options) if quorum == "lun" else WitnessCluster(nodes, quorum="outside", outside=3, **options) as c:
+        if isinstance(c, WitnessCluster):
+            set_witnesses(c.nodes[0], *(witness.device for witness in c.outside))
+            if quorum == "frozen":
+                c.outside[0].freeze()
+        yield c
 
 
 # -- sections --
@@ -80,8 +94,8 @@ def set_timeout(c: Cluster, timeout_ms: int) -> None:
     time.sleep(3)  # leases of the former length count until they have run out
 
 
-def power_losses(rounds: int, timeout_ms: int | None, nodes: int = 3) -> tuple[list[float], list[float]]:
-    with Cluster(nodes, control_groups=True) as c:
+def power_losses(rounds: int, timeout_ms: int | None, nodes: int = 3, quorum: str = "lun") -> tuple[list[float], list[float]]:
+    with cluster_on(quorum, nodes, control_groups=True) as c:
         if timeout_ms:
             set_timeout(c, timeout_ms)
         address = make_group(c, "web", 100)
@@ -352,6 +366,26 @@ def updates(seconds: int) -> None:
                held=ratio <= 2.5 and per_write >= 1.25)
 
 
+def witnesses(rounds: int) -> None:
+    """The figures of `powerloss` and `updates` with one LUN, with three outside witnesses, and with one of those frozen."""
+    quorums = "lun", "three", "frozen"
+    outage = {quorum: statistics.median(power_losses(rounds, None, quorum=quorum)[0]) for quorum in quorums}
+    with contextlib.ExitStack() as stack:
+        owners = {quorum: settled_locker(stack.enter_context(cluster_on(quorum))) for quorum in quorums}
+        for node in owners.values():
+            node.cli("cluster", "set", "ClusterLogLevel=3")
+        # The speed of the machine changes within seconds, so the clusters take turns.
+        turns = [{quorum: load(node, node.socket, 1, 1, 200)["p50_us"] for quorum, node in owners.items()} for _ in range(rounds)]
+        update = {quorum: statistics.median(turn[quorum] for turn in turns) for quorum in quorums}
+        for quorum, node in owners.items():
+            report(f"quorum-{quorum}", outage_median_ms=round(outage[quorum] * 1000, 1), p50_us_1=update[quorum],
+                   per_s_32_clients=load(node, node.socket, 32, 3, 200)["per_second"])
+    ratios = {"outage_three": (outage["three"] / outage["lun"], 1.1), "update_three": (update["three"] / update["lun"], 2),
+              "outage_frozen": (outage["frozen"] / outage["three"], 1.25), "update_frozen": (update["frozen"] / update["three"], 1.25)}
+    report("witnesses", **{f"{name}_ratio": round(ratio, 2) for name, (ratio, _) in ratios.items()},
+           held=all(ratio <= ratio_max for ratio, ratio_max in ratios.values()))
+
+
 def settled_locker(c: Cluster) -> Node:
     owner = c.wait_members(c.nodes, 60)["quorum"]["owner"]
     return c.nodes[owner - 1]
@@ -620,7 +654,7 @@ ALL = {"move": (move, 20), "powerloss": (powerloss, 20), "groups": (groups, 10),
        "partition": (partition, 5), "frozen": (frozen, 20), "forgot": (forgot, 20), "locker": (locker, 50), "away": (away, 1000), "garbage": (garbage, 100_000),
        "idle": (idle, 60), "updates": (updates, 10), "keys": (keys, 100_000), "files": (files, 10_000), "smallest": (smallest, 20), "stress": (stress, 1800),
        "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "short-timeouts": (short_timeouts, 20),
-       "sixteen": (sixteen, 10), "scrape": (scrape, 21), "scale": (scale, 5000),
+       "sixteen": (sixteen, 10), "scrape": (scrape, 21), "scale": (scale, 5000), "witnesses": (witnesses, 10),
        "clients": (clients, 9), "clients10000": (clients10000, 5), "unit": (unit, 20), "thousand": (thousand, 5),
        "among": (one_among, 40), "sweep": (sweep, 3), "floor": (floor, 60), "short-timeouts-stress": (short_timeouts_stress, 1800)}
 LONG = ("scale", "smallest", "stress", "short-timeouts-stress")

@@ -13,6 +13,7 @@ import shutil
 import pytest
 from hfcluster import BUILD, Cluster, run, wait_for
 from scenario import make_group, never_twice, online_on
+from witnesses import WitnessCluster, set_witnesses
 
 STORED = sorted((pathlib.Path(__file__).parent / "released").glob("state-*.tar.xz"))
 
@@ -23,17 +24,21 @@ def stored(request, tmp_path):
     return tmp_path
 
 
+def start_stored(c: Cluster, stored: pathlib.Path) -> None:
+    c.target.stop()
+    shutil.copy(stored / "quorum.img", c.target.image)
+    c.target.start()
+    for node in c.nodes:
+        shutil.copytree(stored / node.name, node.folder, dirs_exist_ok=True)
+        node.localise()
+        node.start()
+    c.wait_members(c.nodes, 60)
+
+
 def test_a_stored_cluster_opens_whole(stored):
     expected = json.loads((stored / "expected.json").read_text())
     with Cluster(2, start=False) as c:
-        c.target.stop()
-        shutil.copy(stored / "quorum.img", c.target.image)
-        c.target.start()
-        for node in c.nodes:
-            shutil.copytree(stored / node.name, node.folder, dirs_exist_ok=True)
-            node.localise()
-            node.start()
-        c.wait_members(c.nodes, 60)
+        start_stored(c, stored)
         n1, n2 = c.nodes
         for node in c.nodes:
             status = node.status()
@@ -54,6 +59,26 @@ def test_a_stored_cluster_opens_whole(stored):
         assert sorted(g["name"] for g in n1.status()["groups"]) == expected["groups"]
 
 
+@pytest.mark.long
+def test_a_stored_cluster_gains_witnesses(stored):
+    with WitnessCluster(2, quorum="lun", start=False) as c:
+        start_stored(c, stored)
+        n1, n2 = c.nodes
+        devices = "node:n1", "node:n2", c.target.url
+        assert "cluster upgrade" in n1.cli("--yes", "quorum", "set", *devices, check=False).stderr
+        n1.cli("cluster", "upgrade")
+        set_witnesses(n1, *devices)
+        assert n1.json("--config", str(n1.config), "quorum", "verify")["problems"] == []
+        c.target.stop()
+        for node in c.nodes:
+            node.power_loss()
+        for node in c.nodes:
+            node.power_on()
+        c.wait_members(c.nodes, 90)
+        assert n2.json("cluster", "export") == json.loads((stored / "export.json").read_text())
+        assert n2.json("checkpoint", "list") == json.loads((stored / "expected.json").read_text())["checkpoints"]
+
+
 @pytest.fixture(params=[path.name.removeprefix("state-").removesuffix(".tar.xz") for path in STORED])
 def released(request, tmp_path) -> pathlib.Path:
     """Programs of a release, laid out as a build."""
@@ -71,6 +96,27 @@ def released(request, tmp_path) -> pathlib.Path:
         (build / "bin" / program.name).symlink_to(program)
     (build / "lib").symlink_to(usr / "lib")
     return build
+
+
+@pytest.mark.long
+def test_a_release_refuses_a_quorum_with_witnesses(released):
+    with WitnessCluster(2, quorum="lun", builds={1: released, 2: released}) as c:
+        n1 = c.nodes[0]
+        old_config = n1.config.read_text()
+        for node in c.nodes:
+            c.upgrade(node, BUILD)
+        n1.cli("cluster", "upgrade")
+        set_witnesses(n1, "node:n1", "node:n2", c.target.url)
+        for node in c.nodes:
+            node.stop()
+        before = c.target.image.read_bytes()
+        n1.config.write_text(old_config)
+        shutil.rmtree(n1.folder / "state")  # Only the LUN shows the upgrade now.
+        n1.build = released
+        n1.start()
+        wait_for("the release refuses the LUN", lambda: "superblock" in n1.status()["phase_reason"], 30)
+        n1.stop()
+        assert c.target.image.read_bytes() == before
 
 
 def test_nodes_of_a_release_are_upgraded_one_by_one(released):

@@ -141,3 +141,16 @@ class WitnessCluster(Cluster):
             witness.kill()
             run("ip", "netns", "del", witness.host.ns, check=False)
         super().close()
+
+
+def witness_states(node: Node) -> dict[str, tuple[str, list[str]]]:
+    return {witness["device"]: (witness["state"], witness["unreachable_from"]) for witness in node.status()["quorum"]["witnesses"]}
+
+
+def wait_until_current(node: Node, *devices: str) -> None:
+    wait_for(f"all members reach {devices}", lambda: witness_states(node) == {device: ("current", []) for device in devices}, 60, 0.2)
+
+
+def set_witnesses(node: Node, *devices: str) -> None:
+    node.cli("--yes", "quorum", "set", *devices)
+    wait_until_current(node, *devices)

@@ -361,7 +361,22 @@ def move_quorum(admin: Administrator) -> Steps:
     yield admin.command("quorum", *(admin.sometimes("replace", "{new-lun}", probability=0.2) or ("move", admin.node())))
 
 
+@command(2, "quorum set")
+def set_witnesses(admin: Administrator) -> Steps:
+    """Each set keeps its majority without the nodes and the first outside witness, because the rules expect that one node can run alone."""
+    outside, node = ("{witness1}", "{witness2}", "{witness3}"), f"node:{admin.node()}"
+    yield admin.command("quorum", "set", *admin.chance.choice(
+        (outside, (*outside[:2], "{new-lun}"), (*outside[1:], node), (*outside, node, "{new-lun}"), ("{new-lun}",))))
+
+
 # Faults and repairs
+
+
+@action(2, fault=True)
+def break_witness(admin: Administrator) -> Steps:
+    if len(admin.config.stored("cluster", "Witnesses", [])) < 3:
+        yield from set_witnesses(admin)
+    yield f"break-witness {admin.chance.choice(('kill', 'freeze', 'erase'))}"
 
 
 @action(4, "node confirm-off", fault=True)
@@ -417,6 +432,7 @@ def repairs(admin: Administrator) -> list[str]:
     """Returns one step for each fault or order that may keep a service down."""
     config = admin.config
     found = [f"boot {node}" for node in admin.nodes_off()] + ([] if admin.network_works() else ["repair-network"])
+    found += ["repair-witness"] if admin.runner.rig.has_broken_witness else []
     for name, node in admin.runner.now.nodes.items():
         found += [f"repair-service {service} {name}" for service in sorted(node.broken)]
         found += [f"repair-health {group} {name}" for group in sorted(node.unhealthy)]

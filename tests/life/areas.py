@@ -28,5 +28,5 @@ AREAS = {
                      a.delete_resource, a.move_resource, a.set_resource, a.operate_resource, a.lose_node, a.rearrange_and_restore, a.interrupt_restore)),
     "machines": Area(1, (ADDRESS, NAME, "SeparateMonitor"),
                      (a.restart_daemon, a.shut_down_cluster, a.replace_node, a.change_network, a.move_quorum, a.set_cluster, a.do_small_task, a.rate_node,
-                      a.lose_node, a.lose_all_power, a.disturb_network, a.pause_array)),
+                      a.lose_node, a.lose_all_power, a.disturb_network, a.pause_array, a.set_witnesses, a.break_witness)),
 }

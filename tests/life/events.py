@@ -78,6 +78,19 @@ class Events:
         self.wait(seconds)
         self._rig.target.thaw()
 
+    def break_witness(self, how: str) -> None:
+        """Kills, freezes or erases the first outside witness, if the quorum has several."""
+        witness = self._rig.outside[0]
+        devices = self._now.config.stored("cluster", "Witnesses", [])
+        if len(devices) > 1 and witness.device in devices and not self._rig.has_broken_witness:
+            self._rig.has_broken_witness = True
+            {"kill": witness.kill, "freeze": witness.freeze, "erase": witness.lose_file}[how]()
+
+    def repair_witness(self) -> None:
+        self._rig.outside[0].start()
+        self._rig.outside[0].thaw()
+        self._rig.has_broken_witness = False
+
     def break_service(self, service: str, node: str) -> None:
         """Makes each later start on that node fail."""
         self._rig.node(node).path(f"/srv/broken/{service}").touch()

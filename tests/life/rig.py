@@ -10,9 +10,10 @@ import sys
 from collections.abc import Iterator
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from hfcluster import BUILD, NETS, ROOT, Cluster, Node, ip_in, run  # noqa: E402, F401
+from hfcluster import BUILD, NETS, ROOT, ip_in, run  # noqa: E402, F401
 from machines import Machines  # noqa: E402
 from support import Failure, patient, wait_for  # noqa: E402, F401
+from witnesses import WitnessCluster, WitnessNode  # noqa: E402
 
 SERVICE = pathlib.Path(__file__).resolve().with_name("service.sh")
 SERVICES = ("s1", "s2", "s3", "s4", "s5")
@@ -20,7 +21,7 @@ FILES = tuple(f"/srv/files/{service}.{suffix}" for service in SERVICES for suffi
 HOSTS_FILE = "/srv/hosts"
 
 
-class Machine(Node):
+class Machine(WitnessNode):
     def __init__(self, *arguments) -> None:
         super().__init__(*arguments)
         self.powered = True
@@ -92,9 +93,10 @@ class Machine(Node):
             self.start()
 
 
-class Rig(Cluster):
+class Rig(WitnessCluster):
     node_type = Machine
     nodes: list[Machine]
+    has_broken_witness = False
 
     @property
     def service_log(self) -> pathlib.Path:
@@ -137,7 +139,7 @@ def clean_up_on_signals() -> None:
 def new_rig(nodes: int) -> Iterator[Rig]:
     with contextlib.ExitStack() as stack:
         stack.callback(Interruption.resume)
-        rig = stack.enter_context(Rig(nodes, start=False))
+        rig = stack.enter_context(Rig(nodes, quorum="lun", outside=3, start=False))
         stack.enter_context(Machines(rig))
         stack.callback(Interruption.defer)
         rig.service_log.touch()

@@ -46,6 +46,7 @@ class Runner:
         self.history, self.observer = History(), Observer(rig)
         self.rules = [rule(rig, self.history) for rule in RULES]
         self.values = {"program": f"{SERVICE} {rig.service_log}", "token": "none"}
+        self.values |= {f"witness{number}": witness.device for number, witness in enumerate(rig.outside, 1)}
         self.luns = 1
         self.now = self.observer.observe()
 

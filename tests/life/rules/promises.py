@@ -245,3 +245,10 @@ def addresses_are_stored(command: Command, outcome: Outcome) -> Iterator[str]:
 def quorum_has_moved(command: Command, outcome: Outcome) -> Iterator[str]:
     if outcome.after.members[:1] != [command.target]:
         yield f"{command.target} is not the quorum owner"
+
+
+@promise("quorum set")
+def witnesses_are_set(command: Command, outcome: Outcome) -> Iterator[str]:
+    wanted, found = command.words[2:], outcome.after.config.stored("cluster", "Witnesses", [])
+    if len(found) != len(wanted) or any(word.startswith("node:") and word not in found for word in wanted):
+        yield f"the witnesses are {found}"
