@@ -12,10 +12,12 @@
 
 #include "base/crc32c.h"
 #include "base/disk_identity.h"
+#include "base/witness_name.h"
 #include "core/log/log_manager.h"
 #include "iscsi/probe/probe.h"
 #include "model/lun/store.h"
 #include "storage/quorum/witness_survey.h"
+#include "witness/client/connection.h"
 
 namespace holdfast {
 namespace {
@@ -237,6 +239,8 @@ Status wipe_quorum(const NodeConfig& config) {
             "Cannot wipe quorum disk {}: the disk is in use by a node that still writes disk heartbeats",
             device->name()),
         0, "Stop all nodes first with: holdfast cluster shutdown");
+  if (config.quorum.device.starts_with(outside_witness_prefix))
+    return witness::remove_cluster(config, command_deadline);
   const std::string zero(size_t{1} << 20, '\0');  // as much as `cluster create` checks for other data
   if (device->lun()) return overwrite_start(*device->lun(), config, content.epoch, zero);
   std::error_code error;

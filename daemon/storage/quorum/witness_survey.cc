@@ -86,7 +86,7 @@ std::string public_device_name(const NodeConfig& config) {
 
 Result<std::unique_ptr<scsi::Lun>> open_beside_service(const NodeConfig& config) {
   const uint32_t session = 0x4c00 | (static_cast<uint32_t>(getpid()) & 0xff);
-  HOLDFAST_TRY(auto lun, make_quorum_lun(config.quorum, session));
+  HOLDFAST_TRY(auto lun, make_quorum_lun(config, session));
   RETURN_IF_ERROR(lun->open(witness_timeout));
   return lun;
 }
