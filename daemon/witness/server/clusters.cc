@@ -64,7 +64,7 @@ Status Clusters::load() {
       clusters_[id] = std::make_shared<Cluster>(directory_of(id), std::move(record));
     else
       options_.log(fmt::format("Cannot serve cluster {}, ignoring: {}", id,
-                               bytes ? "its record is damaged" : bytes.error().text()));
+                               bytes ? "the record is damaged" : bytes.error().text()));
   }
   if (!clusters_.empty()) RETURN_IF_ERROR(options_.listen());
   return {};
