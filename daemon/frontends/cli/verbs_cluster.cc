@@ -40,9 +40,11 @@ void add_cluster_verbs(CLI::App* root, Registry& r) {
   one_each_time(v->add_option("--address", create->addresses,
                               "NETWORK=ADDRESS of this node. Repeat it for each of 1 to 8 networks"))
       ->required();
-  auto* lun = v->add_option("--quorum", create->quorum,
-                            "Use this quorum LUN: iscsi://ADDRESS:PORT/TARGET/LUN or /dev/disk/by-id/…. With "
-                            "-, read a URL with a password from standard input");
+  auto* lun = v->add_option(
+      "--quorum", create->quorum,
+      "Use this quorum LUN: iscsi://ADDRESS:PORT/TARGET/LUN or /dev/disk/by-id/…. For a file witness, give "
+      "node:NAME with the name of this node, or a token from 'holdfast witness token'. With "
+      "-, read a URL with a password from standard input");
   v->add_option("--local-quorum", create->local_quorum, "Use a file instead of a LUN, for a single node")
       ->excludes(lun);
   v->add_option("--initiator", create->initiator,
@@ -152,6 +154,7 @@ void add_cluster_verbs(CLI::App* root, Registry& r) {
   auto* reboot = v->add_flag("--reboot", patch->reboot, "Always reboot each node");
   v->add_flag("--no-reboot", patch->no_reboot, "Never reboot")->excludes(reboot);
   v->add_flag("--dry-run", patch->dry_run, "Run the checks and show the plan, but change nothing");
+  v->add_flag("--force", patch->force, "Patch a node even if the quorum needs its witness");
   v->add_flag("--resume", patch->resume, "Continue a stopped run at the same node");
   v->add_flag("--skip", patch->skip, "Continue a stopped run, and treat the command on that node as done");
   v->add_flag("--forget", patch->forget, "Cancel a stopped run");
