@@ -40,6 +40,23 @@ def test_trace_ra_and_undeclared_parameters_reach_the_agent(node, tmp_path):
     node.cli("group", "offline", "traced")
 
 
+def test_a_move_to_a_node_without_the_software_goes_back(tmp_path, monkeypatch):
+    """The agents named, postfix and slapd answer "not installed" to every action, like this wrapper."""
+    agent = tmp_path / "resource.d/vendor/strict"
+    agent.parent.mkdir(parents=True)
+    agent.write_text(f'#!/bin/sh\n[ "$OCF_RESKEY_CRM_meta_on_node" = n1 ] || [ $1 = meta-data ] || exit 5\nOCF_ROOT=/usr/lib/ocf exec {AGENTS}/Dummy $1\n')
+    agent.chmod(0o755)
+    monkeypatch.setenv("OCF_ROOT", str(tmp_path))
+    with Cluster(2) as cluster:
+        first = cluster.nodes[0]
+        create(first, "app", "strict", f"Parameters=state={tmp_path}/state", provider="vendor")
+        first.cli("group", "online", "app", "--node", "n1")
+        for _ in range(2):
+            moved = first.cli("group", "move", "app", "n2", "--yes", check=False)
+            assert moved.returncode != 0 and "not installed" in moved.stderr
+            wait_for("the service runs again", lambda: cluster.group_online("app", first) == "n1" and (tmp_path / "state").exists(), 30)
+
+
 def test_check_level_runs_a_depth_that_the_agent_does_not_list(node, tmp_path):
     create(node, "deep", "Filesystem", f"Parameters=device=none,directory={tmp_path},fstype=tmpfs", "CheckLevel=20", "IsAlivePollInterval=500")
     node.cli("group", "online", "deep")

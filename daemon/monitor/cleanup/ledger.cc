@@ -1,5 +1,7 @@
 #include "monitor/cleanup/ledger.h"
 
+#include <algorithm>
+
 #include "monitor/cleanup/sweep_file.h"
 
 namespace holdfast::monitor {
@@ -30,6 +32,11 @@ void Ledger::forget(const std::string& resource, const std::string& kind, const 
   const std::lock_guard lock(mutex_);
   // A stale entry is harmless: the sweep checks identities before it acts.
   if (erase(entry)) (void)keep_(entries_, {.entry = &entry, .gone = true});
+}
+
+bool Ledger::has_records(const std::string& resource) {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::find(entries_, resource, &LedgerEntry::resource) != entries_.end();
 }
 
 }  // namespace holdfast::monitor

@@ -30,6 +30,7 @@ class Ledger {
   // Replaces an entry of the same resource, kind and key.
   Status record(LedgerEntry entry);
   void forget(const std::string& resource, const std::string& kind, const std::string& key);
+  bool has_records(const std::string& resource);
 
  private:
   bool erase(const LedgerEntry& entry);

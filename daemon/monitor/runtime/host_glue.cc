@@ -60,6 +60,9 @@ HostGlue::HostGlue(std::string resource, Ledger& ledger, const Lease& lease, Glu
     auto written = of(h).ledger_.record({of(h).resource_, text_of(kind), text_of(key), text_of(detail)});
     return written ? 0 : written.error().os_errno != 0 ? written.error().os_errno : EIO;
   };
+  host_.has_records = [](const holdfast_host* h) -> int {
+    return of(h).ledger_.has_records(of(h).resource_) ? 1 : 0;
+  };
   host_.forget = [](const holdfast_host* h, const char* kind, const char* key) {
     of(h).ledger_.forget(of(h).resource_, text_of(kind), text_of(key));
   };

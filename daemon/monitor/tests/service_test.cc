@@ -91,6 +91,26 @@ TEST_F(Service, TheEndOfItsDaemonIsNoticedWithoutPolling) {
       << failed->message();
 }
 
+TEST_F(Service, AStatusThatHidesTheExitOfAllProcesses) {
+  write("on-status", "[ ! -f $dir/pid ] || exit 0");
+  MonitorProcess m({});
+  m.bring_up("s", "script", parameters());
+  kill(-daemon(), SIGKILL);
+  EXPECT_TRUE(m.wait_report([](const Report& r) {
+    return r.state() == State::ONLINE && r.SerializeAsString().find("RequireProcess") != std::string::npos;
+  }));
+  m.run(Order::OFFLINE, "s");
+  m.bring_up("s", "script", parameters({{"RequireProcess", "1"}}));
+  kill(-daemon(), SIGKILL);
+  EXPECT_TRUE(m.wait_state("s", State::FAILED));
+}
+
+TEST_F(Service, AScriptThatNeverHadAProcessCausesNoWarning) {
+  write("on-start", "touch $dir/address; exit 0");
+  MonitorProcess m({});
+  EXPECT_EQ(m.bring_up("s", "script", parameters()).SerializeAsString().find("Warning"), std::string::npos);
+}
+
 // With one processor and nobody to preempt it, each verb has ended before the monitor first looks at it.
 TEST_F(Service, TheDaemonOfQuickVerbsIsWatchedToo) {
   write("quick", "#!/bin/sh\nf=" + dir_.file("pid") + R"(
@@ -310,6 +330,38 @@ exec $dir/service $1
     return m.run(Order::ONLINE, "a b", "", p, often);
   }
 };
+
+TEST_F(OcfAgent, MissingSoftwareIsNoFailedStop) {
+  MonitorProcess m({});
+  ASSERT_EQ(start(m, "color=red").state(), State::ONLINE);
+  ASSERT_EQ(m.run(Order::OFFLINE, "a b").state(), State::OFFLINE);
+  for (const char* answer : {"exit 5", "exit 6"}) {
+    for (const char* verb : {"on-monitor", "on-status", "on-stop"}) write(verb, answer);
+    for (const Report& result : {start(m, "color=red"), open_and_start(m, parameters())})
+      EXPECT_TRUE(result.state() == State::FAILED && !result.dirty()) << result.message();
+    EXPECT_EQ(read_text(m.state_dir() + "/resources.json").find("\"kind\""), std::string::npos);
+  }
+  EXPECT_EQ(asked("start"), 1);
+}
+
+TEST_F(OcfAgent, MissingSoftwareProvesNoStopAfterAStart) {
+  write("on-start", "echo 'exit 5' | tee $dir/on-monitor >$dir/on-stop; exit 5");
+  MonitorProcess first({});
+  EXPECT_TRUE(start(first, "color=red").dirty());
+  first.signal(SIGKILL);
+  first.wait_exit();
+  MonitorProcess next({.state_dir = first.state_dir()});
+  EXPECT_TRUE(start(next, "color=red").dirty()) << "the cleanup record of the first monitor counts";
+}
+
+TEST_F(OcfAgent, OtherAnswersAndProcessesOfAProbeProveNoStop) {
+  write("on-stop", "exit 5");
+  for (const char* probe : {"exit 1", "exit 4", "setsid sleep 5 >/dev/null 2>&1 & sleep 0.1; exit 5"}) {
+    write("on-monitor", probe);
+    MonitorProcess m({});
+    EXPECT_TRUE(start(m, "color=red").dirty()) << probe;
+  }
+}
 
 TEST_F(OcfAgent, GetsTheEnvironmentThatAgentsExpect) {
   MonitorProcess m({});

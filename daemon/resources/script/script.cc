@@ -64,6 +64,8 @@ class Script : public program::Service {
     };
     HOLDFAST_TRY(plan.on_lapse, program::parse_on_lapse(context.text("OnLeaseLapse", "auto")));
     plan.control_group = context.text("ControlGroup", "auto");
+    HOLDFAST_TRY(const bool requires_process, context.boolean("RequireProcess", false));
+    plan.on_no_process = requires_process ? program::OnNoProcess::fail : program::OnNoProcess::warn;
     return plan;
   }
 

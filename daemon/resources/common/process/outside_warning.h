@@ -12,17 +12,31 @@ namespace holdfast::program {
 class OutsideWarning {
  public:
   // Call at each start, which clears the published values.
-  void start_over() { said_.clear(); }
+  void start_over() {
+    said_.clear();
+    other_.clear();
+  }
   void tell(const sdk::Host& host, const units::Outside& outside) {
     const std::string warning = outside.warning();
     if (warning.empty() || warning == said_) return;
     said_ = warning;
     host.warn(warning);
-    host.publish("Warning", warning);
+    publish(host);
+  }
+  // Shows another warning beside that of the external workloads. An empty text withdraws it.
+  void set_other(const sdk::Host& host, const std::string& warning) {
+    if (warning == other_) return;
+    other_ = warning;
+    if (!warning.empty()) host.warn(warning);
+    publish(host);
   }
 
  private:
-  std::string said_;
+  void publish(const sdk::Host& host) const {
+    host.publish_if_set("Warning", other_ + (other_.empty() || said_.empty() ? "" : ". ") + said_);
+  }
+
+  std::string said_, other_;
 };
 
 }  // namespace holdfast::program

@@ -19,6 +19,9 @@ constexpr Duration checks_apart = Duration::milliseconds(1000);
 constexpr Duration settle_max = Duration::milliseconds(1500);
 constexpr Duration between_looks = Duration::milliseconds(200);
 
+// OCF and LSB share these exit statuses.
+constexpr int status_not_installed = 5, status_not_configured = 6;
+
 // For the sweep file: the mark alone tells whose a process is.
 constexpr const char* any_process = "0 0";
 
@@ -48,12 +51,14 @@ Result<std::string> Service::online(const sdk::Context& context, int*) {
   RETURN_IF_ERROR(start());
   settle_outside(host_, *outside_, warning_);
   if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
+  RETURN_IF_ERROR(check_processes());
   begin_watch();
   return plan_->what + " runs.";
 }
 
 // Everything that it could leave behind is on record before it is begun.
 Status Service::prepare(const sdk::Context& context, Plan made) {
+  never_ran_ = !host_.may_have_records();
   {
     std::lock_guard lock(mutex_);
     plan_ = std::make_shared<const Plan>(std::move(made));
@@ -63,7 +68,7 @@ Status Service::prepare(const sdk::Context& context, Plan made) {
     start_group_ = 0;
     running_ = false;
   }
-  stop_failed_ = false;
+  stop_failed_ = had_processes_ = false;
   due_at_.assign(plan_->checks.size(), uptime_now());
   RETURN_IF_ERROR(host_.record("process", any_process, tree_.mark));
   if (!tree_.control_group.path().empty())
@@ -78,6 +83,9 @@ Status Service::prepare(const sdk::Context& context, Plan made) {
 Status Service::end_earlier() {
   const Status probed =
       check(plan_->probe, host_.pending(fmt::format("Checking whether {} is already running.", plan_->what)));
+  // The forced stop repeats a cancelled probe.
+  const bool is_cancelled = !probed && probed.error().code == ErrorCode::cancelled;
+  never_ran_ = never_ran_ && (is_cancelled || (is_missing_ && !has_processes()));
   if (!probed) switch (probed.error().code) {
       case ErrorCode::not_found:
         return {};
@@ -99,6 +107,7 @@ Status Service::end_earlier() {
 }
 
 Status Service::start() {
+  never_ran_ = false;
   const Instant until = uptime_now() + plan_->start.limit;
   HOLDFAST_TRY(output_, Output::make([host = host_](const std::string& line) { host.info(line); }));
   HOLDFAST_TRY(auto end,
@@ -163,9 +172,33 @@ void Service::track_daemons(pid_t wrapper) {
 }
 
 Status Service::check(const Call& call, const KeepWaiting& keep_waiting) {
+  is_missing_ = false;
   HOLDFAST_TRY(auto output, Output::make({}));
   HOLDFAST_TRY(auto end, run(Verb::check, call, *output, keep_waiting));
+  is_missing_ = end.status == status_not_installed || end.status == status_not_configured;
   return plan_->judge(Verb::check, end);
+}
+
+// Many init scripts report success as long as a stale pid file exists.
+Status Service::check_processes() {
+  if (plan_->on_no_process == OnNoProcess::ignore) return {};
+  if (has_processes()) {
+    had_processes_ = true;
+    warning_.set_other(host_, "");
+  } else if (plan_->on_no_process == OnNoProcess::fail) {
+    return fail(ErrorCode::not_found,
+                fmt::format("{} reports success, but has no process (RequireProcess)", plan_->what));
+  } else if (had_processes_) {
+    warning_.set_other(host_, fmt::format("All known processes of {} have exited, although the script "
+                                          "reports success. To count this as a failure, set RequireProcess=1",
+                                          plan_->what));
+  }
+  return {};
+}
+
+// No action may be running. The first test usually avoids a scan of all processes.
+bool Service::has_processes() const {
+  return orphans_->tend(tree_, 0) > 0 || !tree_.processes().empty() || !outside_->running().empty();
 }
 
 Status Service::stop(Duration limit, const KeepWaiting& keep_waiting) {
@@ -215,7 +248,8 @@ Status Service::is_alive() {
     host_.warn(warning);
     host_.publish("Warning", warning);
   }
-  return check(plan_->checks.front(), keep_waiting);
+  RETURN_IF_ERROR(check(plan_->checks.front(), keep_waiting));
+  return check_processes();
 }
 
 // Empty when terminate came meanwhile.

@@ -35,6 +35,9 @@ enum class OnLapse {
 // The property OnLeaseLapse.
 Result<OnLapse> parse_on_lapse(const std::string& text);
 
+// The result of a successful check when the service has no process left.
+enum class OnNoProcess { ignore, warn, fail };
+
 struct Call {
   std::vector<std::string> argv;
   std::vector<std::string> environment;
@@ -53,6 +56,7 @@ struct Plan {
   // unsupported = it cannot run on this node as it is.
   std::function<Status(Verb, const ActionEnd&)> judge;
   OnLapse on_lapse = OnLapse::automatic;
+  OnNoProcess on_no_process = OnNoProcess::ignore;
   std::string control_group = "auto";
 };
 
@@ -85,6 +89,7 @@ class Service : public sdk::Instance {
   Status await_running(Instant until);
   Result<ActionEnd> run(Verb verb, const Call& call, Output& output, const KeepWaiting& keep_waiting);
   Status check(const Call& call, const KeepWaiting& keep_waiting);
+  Status check_processes();
   Status stop(Duration limit, const KeepWaiting& keep_waiting);
   Result<sdk::Ended> stop_by_force();
   Status kill_all();
@@ -93,6 +98,7 @@ class Service : public sdk::Instance {
   Status admit(pid_t child, Verb verb);
   Status freeze(bool frozen);
   bool has_daemons() const;
+  bool has_processes() const;
   bool frozen() const { return held_ && plan_->on_lapse != OnLapse::keep; }
 
   Lock wait_for_action() const;
@@ -105,6 +111,9 @@ class Service : public sdk::Instance {
   std::unique_ptr<Output> output_;    // of "start": what it leaves running still writes to it
   std::vector<Instant> due_at_;       // for each of the plan's checks
   bool stop_failed_ = false;
+  bool never_ran_ = false;  // Nothing shows that the service has run on this node since its last proven stop.
+  bool is_missing_ = false;  // The last check answered "not installed" or "not configured".
+  bool had_processes_ = false;
   std::unique_ptr<std::thread> watch_;
 
   // Guards what follows. Plan and tree change only with both: either will do to read them.

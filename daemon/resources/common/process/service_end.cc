@@ -50,12 +50,15 @@ Result<sdk::Ended> Service::stop_by_force() {
   RETURN_IF_ERROR(kill_all());
   std::string text;
   if (!stopped) {
-    if (const Status alive = check(plan_->probe, {}); alive || alive.error().code != ErrorCode::not_found)
+    const Status alive = check(plan_->probe, {});
+    // An agent whose software is missing refuses every action, so it can never confirm a stop.
+    never_ran_ = never_ran_ && is_missing_;
+    if (!never_ran_ && (alive || alive.error().code != ErrorCode::not_found))
       return fail(ErrorCode::busy,
                   fmt::format("Cannot stop {}: {}; {}", plan_->what, stopped.error().text(),
                               alive ? "the service is still running" : alive.error().text()),
                   0, "Stop the service by hand on this node");
-    text = fmt::format("The resource was stopped by force: {}", stopped.error().text());
+    if (!never_ran_) text = fmt::format("The resource was stopped by force: {}", stopped.error().text());
   }
   forget();
   return sdk::Ended{text, false};

@@ -34,6 +34,10 @@ class Host {
   // Notes something for the sweep, before it is brought up.
   Status record(const char* kind, const std::string& key, const std::string& detail = {}) const;
   void forget(const char* kind, const std::string& key) const { h_->forget(h_, kind, key.c_str()); }
+  // Also true under the monitor of an earlier release, which cannot answer.
+  bool may_have_records() const {
+    return h_->size <= offsetof(holdfast_host, has_records) || h_->has_records(h_) != 0;
+  }
   // False when terminate came meanwhile.
   bool sleep(Duration time) const;
   // For long waits: reports progress about every second, and says no when terminate was asked for.

@@ -144,6 +144,9 @@ struct holdfast_host {
   /* During online: asks the cluster to store `value` as "Chosen". Returns 0 until it is committed, so call it
    * repeatedly. Each start needs a new value. Older monitors lack this function: check `size`. */
   int (*commit)(const struct holdfast_host*, const char* value);
+  /* Not 0 if the resource has a cleanup record, also from an earlier monitor. Older monitors lack this
+   * function: check `size`. */
+  int (*has_records)(const struct holdfast_host*);
 };
 
 struct holdfast_plugin {
