@@ -19,6 +19,27 @@ def test_the_death_of_a_unit_is_noticed_without_polling(cluster):
     wait_for("each death counts once", lambda: cluster.nodes[0].status()["resources"][0]["restarts"] == kills)
 
 
+def test_a_timer_runs_its_job_only_while_its_group_is_online(cluster, tmp_path):
+    node, units, runs = cluster.nodes[0], tmp_path / "config/systemd/user", tmp_path / "runs"
+    (units / "job.service").write_text(f"[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo >>{runs}; exit 3'\n")
+    (units / "job.timer").write_text("[Timer]\nOnCalendar=*:*:0/2\nAccuracySec=10ms\n")
+    cluster.systemd.ask("daemon-reload")
+    node.cli("group", "create", "g")
+    node.cli("resource", "create", "job", "--group", "g", "--type", "systemd-unit", "Unit=job.timer", "IsAlivePollInterval=1s")
+    node.cli("group", "online", "g")
+    wait_for("the job has run twice", lambda: runs.exists() and runs.stat().st_size >= 2, 20)
+    wait_for("the status warns", lambda: any("job.service" in warning for warning in node.status()["warnings"]))
+    assert cluster.group_online("g", node) and node.status()["resources"][0]["restarts"] == 0
+    node.cli("group", "offline", "g")
+    assert cluster.systemd.ask("is-active", "job.timer", "job.service").split() == ["inactive", "inactive"]
+
+    assert node.cli("resource", "set", "job", "Unit=job.socket", check=False).returncode != 0
+    assert node.cli("resource", "create", "m", "--group", "g", "--type", "systemd-unit", "Unit=srv.mount", check=False).returncode != 0
+    (tmp_path / "old.toml").write_text("[resources.m]\nGroup = 'g'\nType = 'systemd-unit'\nUnit = 'srv.mount'\n")
+    applied = node.cli("apply", "--merge", "--yes", str(tmp_path / "old.toml"))
+    assert "Warning" in applied.stdout + applied.stderr
+
+
 # What needrestart does with the file, and then with the name of a service.
 RESTARTS = r"""
 our %nrconf; my ($file, @units) = @ARGV;

@@ -1,5 +1,6 @@
-// Rules for the parameters of the types ip-address and ocf-agent.
+// Rules for the parameters of the types ip-address, ocf-agent and systemd-unit.
 #include "base/pacemaker_agents.h"
+#include "base/unit_type.h"
 #include "core/commands/planner.h"
 #include "model/properties/address_notation.h"
 #include "model/properties/fields.h"
@@ -60,6 +61,17 @@ Status Planner::check_parameters(const std::string& type) {
   if (type == ocf_agent::type_name && (given(ocf_agent::Agent) || given(ocf_agent::Parameters))) {
     const auto need = pacemaker_need(parameters.get(ocf_agent::Agent), parameters.get(ocf_agent::Parameters));
     return need ? refuse_new(need->problem, need->hint) : Status();
+  }
+  if (type == systemd_unit::type_name && given(systemd_unit::Unit)) {
+    constexpr uint64_t level_of_timers = 5;
+    const std::string unit = parameters.get(systemd_unit::Unit);
+    if (!unit_can_be_resource(unit))
+      return refuse_new(
+          fmt::format("the unit '{}' is of type {}, which cannot be a resource", unit, unit_type(unit)),
+          "Set Unit to a service or a timer");
+    if (unit_type(unit) == "timer" && tree_.get("cluster", cluster::FunctionalLevel) < level_of_timers)
+      return refuse_new(fmt::format("the timer '{}' needs functional level {}", unit, level_of_timers),
+                        "Upgrade all nodes, then run: holdfast cluster upgrade");
   }
   const auto& properties = command_.properties();
   if (type != ip_address::type_name || std::none_of(properties.begin(), properties.end(), [](const auto& p) {

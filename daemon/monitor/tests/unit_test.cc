@@ -63,6 +63,19 @@ class SystemdUnit : public ::testing::Test {
     const std::string living = "while :; do echo >>/run/life; sleep 0.01; done'\n";
     write_unit("living.service",
                "[Service]\nExecStart=/bin/sh -c '" + living + "ExecReload=/bin/sleep 0.2\n");
+    const std::string often = "[Timer]\nOnActiveSec=100ms\nOnUnitInactiveSec=100ms\nAccuracySec=1ms\n";
+    write_unit("dump.timer", often);
+    write_unit("dump.service",
+               "[Unit]\nRequires=dump.timer\n[Service]\nType=oneshot\nExecStart=/bin/sh -c '" + living);
+    write_unit("brief.timer", often);
+    write_unit("brief.service",
+               "[Unit]\nStartLimitIntervalSec=0\n[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo "
+               ">>/run/life; test ! -e /run/spoiled'\n");
+    write_unit("rare.timer", "[Timer]\nOnActiveSec=1h\nUnit=living.service\n");
+    write_unit("enabled.timer", often + "Unit=idle.service\n[Install]\nWantedBy=default.target\n");
+    write_unit("idle.service", "[Service]\nExecStart=/bin/true\n");
+    write_unit("jobless.timer", often);
+    write_unit("odd.timer", often + "Unit=basic.target\n");
     write_unit("numbered@.service", "[Service]\nExecStart=/bin/sleep 1000\n");
     write_unit("scoped.service",
                "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c 'systemd-run -q --scope "
@@ -93,7 +106,7 @@ class SystemdUnit : public ::testing::Test {
     output_of(
         "ln -s /dev/null /run/units/masked.service; ln -s simple.service /run/units/alias.service; systemctl "
         "daemon-reload; systemctl enable booting "
-        "umbrella; "
+        "umbrella enabled.timer; "
         "systemctl daemon-reload");
   }
 
@@ -263,6 +276,81 @@ TEST_F(SystemdUnit, IsFrozenWhenTheLeaseLapsesAndThawed) {
   ASSERT_TRUE(m.wait_report([](const Report& r) { return !r.held(); }));
   EXPECT_TRUE(eventually([&] { return !frozen(); }));
   EXPECT_FALSE(m.run(Order::OFFLINE, "u").dirty());
+}
+
+TEST_F(SystemdUnit, TheJobOfATimerIsSuspendedAndStoppedWithIt) {
+  for (const std::string job : {"dump", "brief"}) {
+    SCOPED_TRACE(job);
+    MonitorProcess m({.grant = false});
+    m.bring_up_for(Duration::milliseconds(2000), "u", "systemd-unit", {{"Unit", job + ".timer"}});
+    ASSERT_TRUE(eventually(lives));
+    const pid_t first_run = main_pid("dump");
+    ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
+    EXPECT_TRUE(eventually([&] { return state(job + ".timer") == "inactive"; }));
+    EXPECT_FALSE(lives());
+    m.grant_for(Duration::seconds(60));
+    EXPECT_TRUE(eventually(lives));
+    EXPECT_TRUE(eventually([&] { return state(job + ".timer") == "active"; }));
+    EXPECT_EQ(main_pid("dump"), first_run);
+    const Report off = m.run(Order::OFFLINE, "u");
+    EXPECT_TRUE(off.state() == State::OFFLINE && !off.dirty()) << off.message();
+    EXPECT_FALSE(lives());
+    EXPECT_EQ(read_text(m.state_dir() + "/resources.json").find("\"kind\""), std::string::npos);
+  }
+}
+
+TEST_F(SystemdUnit, AJobThatStartsDuringASuspensionIsFrozen) {
+  MonitorProcess m({.grant = false});
+  m.bring_up_for(Duration::milliseconds(1500), "u", "systemd-unit", {{"Unit", "rare.timer"}});
+  ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
+  output_of("systemctl start living");
+  EXPECT_TRUE(eventually([] { return !lives(); }));
+  m.grant_for(Duration::seconds(60));
+  EXPECT_TRUE(eventually(lives));
+  EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE);
+  EXPECT_FALSE(lives());
+}
+
+TEST_F(SystemdUnit, TheCleanupStopsATimerAndItsJob) {
+  MonitorProcess m({});
+  m.bring_up("u", "systemd-unit", {{"Unit", "dump.timer"}});
+  ASSERT_TRUE(eventually(lives));
+  m.signal(SIGKILL);
+  m.wait_exit();
+  EXPECT_EQ(run_sweep(m.state_dir()), 0);
+  EXPECT_FALSE(lives());
+  EXPECT_EQ(state("dump.timer"), "inactive");
+}
+
+TEST_F(SystemdUnit, AFailedJobIsAWarningAndAStoppedTimerIsAFailure) {
+  MonitorProcess m({});
+  const auto often = [](Order& o) { o.set_is_alive_ms(150); };
+  const auto warns = [](const Report& r) {
+    return r.SerializeAsString().find("Result=exit-code") != std::string::npos;
+  };
+  m.run(Order::OPEN, "u", "systemd-unit", {{"Unit", "brief.timer"}}, often);
+  ASSERT_EQ(m.run(Order::ONLINE, "u", "", {{"Unit", "brief.timer"}}, often).state(), State::ONLINE);
+  output_of("touch /run/spoiled");
+  EXPECT_TRUE(m.wait_report([&](const Report& r) { return r.state() == State::ONLINE && warns(r); }));
+  unlink("/run/spoiled");
+  EXPECT_TRUE(m.wait_report([&](const Report& r) { return r.state() == State::ONLINE && !warns(r); }));
+  output_of("systemctl stop brief.timer");
+  EXPECT_TRUE(m.wait_state("u", State::FAILED));
+}
+
+TEST_F(SystemdUnit, UnusableTimersAreRefused) {
+  MonitorProcess m({});
+  m.bring_up("other", "systemd-unit", {{"Unit", "living"}});
+  for (const auto& [timer, fact] : {std::pair{"enabled.timer", "systemctl disable enabled.timer"},
+                                    {"jobless.timer", "jobless.service"},
+                                    {"odd.timer", "basic.target"},
+                                    {"rare.timer", "living.service"}}) {
+    const std::string message = refusal(m, timer);
+    EXPECT_NE(message.find(fact), std::string::npos) << message;
+    EXPECT_EQ(state(timer), "inactive");
+  }
+  EXPECT_TRUE(lives());
+  m.run(Order::OFFLINE, "other");
 }
 
 TEST_F(SystemdUnit, AHeldOneStaysSoWhenItIsReloaded) {

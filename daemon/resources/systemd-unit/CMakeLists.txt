@@ -1,2 +1,2 @@
-holdfast_plugin(systemd-unit SOURCES preflight.cc systemd_unit.cc LINK holdfast_units holdfast_program)
+holdfast_plugin(systemd-unit SOURCES preflight.cc systemd_unit.cc timer.cc LINK holdfast_units holdfast_program)
 holdfast_cleanup(holdfast_units)

@@ -6,6 +6,7 @@
 #include "resources/common/systemd/needs.h"
 #include "resources/common/systemd/words.h"
 #include "sdk/preflight.h"
+#include "timer.h"
 
 namespace holdfast {
 namespace {
@@ -62,16 +63,32 @@ Status check_data_directory(const sdk::Context& context, const KeepWaiting& keep
                                    : fmt::format("Configure a directory below {}", mount_points.front()));
 }
 
+Status check_startable(const units::Unit& unit, Duration limit) {
+  RETURN_IF_ERROR(units::usable(unit));
+  HOLDFAST_TRY(const auto boot, units::started_at_boot(unit, limit));
+  return units::not_at_boot(unit, boot);
+}
+
+Result<std::string> unit_fingerprint(const std::string& service, const std::string& timer, Duration limit) {
+  HOLDFAST_TRY(std::string files, units::fingerprint(service, limit));
+  if (timer.empty()) return files;
+  HOLDFAST_TRY(const std::string more, units::fingerprint(timer, limit));
+  return trim(files + " " + more);
+}
+
 Result<std::string> unit_preflight(const sdk::Context& context) {
   HOLDFAST_TRY(const std::string text, context.required("Unit"));
-  HOLDFAST_TRY(const std::string name, units::service_name(text));
-  HOLDFAST_TRY(const units::Unit unit, units::read_unit(name, time_limit));
-  RETURN_IF_ERROR(units::usable(unit));
-  HOLDFAST_TRY(const auto boot, units::started_at_boot(unit, time_limit));
-  RETURN_IF_ERROR(units::not_at_boot(unit, boot));
+  HOLDFAST_TRY(const std::string name, units::unit_name(text));
+  HOLDFAST_TRY(units::Unit unit, units::read_unit(name, time_limit));
+  RETURN_IF_ERROR(check_startable(unit, time_limit));
   if (!units::has_ended(unit))
     return fail(ErrorCode::busy, fmt::format("{} is already running outside the cluster", name), 0,
                 fmt::format("Run: systemctl stop {}", shell_word(name)));
+  const std::string timer = name.ends_with(".timer") ? unit.name : "";
+  if (!timer.empty()) {
+    HOLDFAST_TRY(unit, job_of_timer(timer, time_limit));
+    RETURN_IF_ERROR(check_startable(unit, time_limit));
+  }
   // The remaining findings are only warnings, because a checkpoint or another unit may create the missing
   // item.
   if (const Status has = has_its_needs(context, unit.name); !has) return has.error().text();
@@ -84,7 +101,7 @@ Result<std::string> unit_preflight(const sdk::Context& context) {
   HOLDFAST_TRY(const bool compares, context.boolean("CompareFiles", true));
   const std::string owners = context.of_owner(unit_files);
   if (!compares || owners.empty()) return "";
-  const auto here = units::fingerprint(unit.name, time_limit);
+  const auto here = unit_fingerprint(unit.name, timer, time_limit);
   if (!here) return here.error().text();
   const std::string difference = units::difference(owners, *here);
   return difference.empty() ? ""

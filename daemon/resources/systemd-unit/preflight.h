@@ -4,13 +4,19 @@
 #include <string>
 
 #include "base/process/process.h"
+#include "resources/common/systemd/unit.h"
 #include "sdk/context.h"
 
 namespace holdfast {
 
-// The owner publishes units::fingerprint() under this name.
+// The owner publishes unit_fingerprint() under this name.
 inline constexpr const char* unit_files = "UnitFiles";
 inline constexpr const char* config_files = "ConfigChecksums";
+
+// Fails if the unit cannot be loaded, or would start at boot.
+Status check_startable(const units::Unit& unit, Duration limit);
+// Returns the fingerprint of a service and its timer. `timer` may be empty.
+Result<std::string> unit_fingerprint(const std::string& service, const std::string& timer, Duration limit);
 
 Result<std::string> unit_preflight(const sdk::Context& context);
 

@@ -1,4 +1,5 @@
-// Resource type systemd-unit: runs a service of systemd. docs/reference/resource-types.md has its properties.
+// Resource type systemd-unit: runs a systemd service or timer. docs/reference/resource-types.md has its
+// properties.
 #include <unistd.h>
 #include <algorithm>
 #include <atomic>
@@ -12,7 +13,6 @@
 #include "resources/common/containers/freezer.h"
 #include "resources/common/containers/outside.h"
 #include "resources/common/process/outside_warning.h"
-#include "resources/common/systemd/boot.h"
 #include "resources/common/systemd/bus.h"
 #include "resources/common/systemd/end.h"
 #include "resources/common/systemd/latch.h"
@@ -20,6 +20,7 @@
 #include "resources/common/systemd/words.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
+#include "timer.h"
 
 namespace holdfast {
 namespace {
@@ -47,13 +48,16 @@ class SystemdUnit : public sdk::Instance {
   Result<std::string> online(const sdk::Context& context, int* event_fd) override {
     RETURN_IF_ERROR(configure(context));
     HOLDFAST_TRY(units::Unit unit, units::read_unit(name_, order_patience));
-    RETURN_IF_ERROR(units::usable(unit));
+    RETURN_IF_ERROR(check_startable(unit, order_patience));
+    const std::string timer = name_.ends_with(".timer") ? unit.name : "";
+    if (!timer.empty()) {
+      HOLDFAST_TRY(unit, startable_job(timer));
+    }
     name_ = unit.name;  // systemd tells of its end by this one, not by an alias
-    HOLDFAST_TRY(auto boot, units::started_at_boot(unit, order_patience));
-    RETURN_IF_ERROR(units::not_at_boot(unit, boot));
     RETURN_IF_ERROR(check_data_directory(context, host_.pending("Checking the data directory.")));
-    RETURN_IF_ERROR(take(unit));
+    RETURN_IF_ERROR(take(unit, timer));
     RETURN_IF_ERROR(units::set_latch(name_, order_patience));
+    if (!timer_.empty()) return start_timer();
     // Started before its group was complete, it may use what lies below a mount point instead of what is
     // mounted there.
     if (!units::has_ended(unit)) {
@@ -104,6 +108,7 @@ class SystemdUnit : public sdk::Instance {
   static Result<std::string> preflight(const sdk::Context& context) { return unit_preflight(context); }
 
   Result<sdk::Ended> offline() override {
+    if (!timer_.empty()) RETURN_IF_ERROR(timer_switch_.stop(timer_, order_patience));
     // From here on the shutdown of the machine may stop it too: that is what is wanted.
     RETURN_IF_ERROR(units::lift_latch(name_, order_patience));
     latch_outside({}, order_patience);
@@ -154,6 +159,11 @@ class SystemdUnit : public sdk::Instance {
     }
     outside->look();  // as long as those run who can tell what is theirs
     RETURN_IF_ERROR(units::end_at_once(name_, control_group, end_limit));
+    if (!timer_.empty()) {
+      RETURN_IF_ERROR(timer_switch_.stop(timer_, end_limit));
+      RETURN_IF_ERROR(units::end_at_once(name_, control_group, end_limit));  // The timer may just have fired.
+      host_.forget("unit", timer_);
+    }
     if (const std::string left = outside->kill(outside_end); !left.empty())
       return fail(ErrorCode::busy,
                   fmt::format("Cannot stop {}: {} was killed, but is still running", name_, left), 0,
@@ -168,6 +178,7 @@ class SystemdUnit : public sdk::Instance {
   }
 
   Status is_alive() override {
+    if (!timer_.empty()) return check_timer();
     // Only in maintenance does a check follow a reported stop.
     if (stop_reported_) adopt_restarted_unit();
     if (auto end = end_seen()) {
@@ -183,11 +194,7 @@ class SystemdUnit : public sdk::Instance {
       if (units::is_up(state->active)) {
         // A unit that is made of an init script stays active whatever becomes of its daemon.
         if (!forks_ || units::ControlGroup(control_group()).populated()) {
-          if (const auto started = outside()) {
-            warning_.tell(host_, *started);
-            latch_outside(started->units(), check_patience);
-          }
-          if (uptime_now() >= files_due_) publish_files();
+          refresh_workloads_and_files();
           return {};
         }
         return fail(ErrorCode::not_found,
@@ -234,12 +241,20 @@ class SystemdUnit : public sdk::Instance {
     freezer_ = std::make_unique<units::Freezer>(control_group_);
     auto frozen = freezer_->freeze();
     outside_->freeze();
+    if (!timer_.empty()) {
+      if (!frozen && units::ControlGroup(control_group_).populated() &&
+          frozen.error().code != ErrorCode::not_found)
+        return frozen;
+      freezer_->freeze_new_processes();  // systemd may have queued a run already.
+      return timer_switch_.suspend();
+    }
     // One without processes has nothing to freeze, and nothing that could do harm.
     if (!frozen && up_ && !had_processes_) return {};
     return frozen;
   }
   Status release() override {
     std::lock_guard lock(mutex_);
+    RETURN_IF_ERROR(timer_switch_.resume());
     held_ = false;
     if (auto freezer = std::move(freezer_)) freezer->thaw();
     if (outside_) outside_->thaw();
@@ -251,11 +266,72 @@ class SystemdUnit : public sdk::Instance {
 
   Status configure(const sdk::Context& context) {
     HOLDFAST_TRY(std::string text, context.required("Unit"));
-    HOLDFAST_TRY(name_, units::service_name(text));
+    HOLDFAST_TRY(name_, units::unit_name(text));
     config_files_ = context.list("ConfigFiles");
     HOLDFAST_TRY(start_timeout_, context.milliseconds("StartTimeout", 0, 0, 86'400'000));
     HOLDFAST_TRY(stop_timeout_, context.milliseconds("StopTimeout", 0, 0, 86'400'000));
     return {};
+  }
+
+  static Result<units::Unit> startable_job(const std::string& timer) {
+    HOLDFAST_TRY(units::Unit job, job_of_timer(timer, order_patience));
+    RETURN_IF_ERROR(check_startable(job, order_patience));
+    // Each running resource has a shutdown barrier for its service.
+    HOLDFAST_TRY(const auto barrier, units::read_state(units::latch_name(job.name), order_patience));
+    if (units::is_up(barrier.active) && barrier.job == 0)
+      return fail(ErrorCode::conflict,
+                  fmt::format("Cannot start {}: its job {} belongs to another resource", timer, job.name), 0,
+                  "Give the timer a service of its own");
+    return job;
+  }
+
+  Result<std::string> start_timer() {
+    // A run that began outside the cluster may lack its file system.
+    for (const auto& unit : {timer_, name_}) {
+      HOLDFAST_TRY(const auto state, units::read_state(unit, order_patience));
+      if (units::has_ended(state)) continue;
+      RETURN_IF_ERROR(units::stop_unit(unit, time_limit(stop_timeout_, "Stopping the running unit.")));
+    }
+    RETURN_IF_ERROR(units::set_latch(timer_, order_patience));
+    RETURN_IF_ERROR(begin());
+    for (const auto& unit : {timer_, name_}) RETURN_IF_ERROR(units::reset_failed(unit, order_patience));
+    const Status started =
+        timer_switch_.start(timer_, time_limit(start_timeout_, "systemd is starting the timer."));
+    if (host_.cancelled()) {  // terminate() may have finished before the start.
+      RETURN_IF_ERROR(timer_switch_.stop(timer_, end_limit));
+      return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
+    }
+    RETURN_IF_ERROR(started);
+    publish_files();
+    warning_.start_over();
+    return fmt::format("{} is active, and starts {}.", timer_, name_);
+  }
+
+  Status check_timer() {
+    const Status active = timer_switch_.check();
+    if (!active && active.error().code == ErrorCode::not_found) return active;
+    const auto job = active ? job_of_timer(timer_, check_patience) : fail(active.error());
+    if (!silent_.exchange(!job) && !job)
+      host_.warn(fmt::format("Cannot query systemd about {}: {}", timer_, job.error().text()));
+    if (!job) return job.error().code == ErrorCode::invalid_argument ? fail(job.error()) : Status();
+    if (job->name != name_ || job->control_group != control_group())
+      return fail(ErrorCode::not_found,
+                  fmt::format("The job of {} has changed to {}, which the resource does not track.", timer_,
+                              job->control_group));
+    if (job->result != "success")
+      warning_.set_other(host_, "The job " + units::what_happened(*job));
+    else if (units::has_ended(*job))
+      warning_.set_other(host_, "");
+    refresh_workloads_and_files();
+    return {};
+  }
+
+  void refresh_workloads_and_files() {
+    if (const auto started = outside()) {
+      warning_.tell(host_, *started);
+      latch_outside(started->units(), check_patience);
+    }
+    if (uptime_now() >= files_due_) publish_files();
   }
 
   void adopt_restarted_unit() {
@@ -270,7 +346,7 @@ class SystemdUnit : public sdk::Instance {
 
   // For the preflight of the other nodes. When systemd is busy it is left to the next check.
   void publish_files() {
-    const auto files = units::fingerprint(name_, check_patience);
+    const auto files = unit_fingerprint(name_, timer_, check_patience);
     if (files && std::exchange(unit_checksums_, *files) != *files) needs_.reset();
     files_due_ = uptime_now() + (files ? files_every : Duration{});
     if (files && !files->empty()) host_.publish(unit_files, *files);
@@ -280,12 +356,14 @@ class SystemdUnit : public sdk::Instance {
   }
 
   // Notes it for the sweep; from here on terminate ends it.
-  Status take(const units::Unit& unit) {
+  Status take(const units::Unit& unit, const std::string& timer) {
     std::lock_guard lock(mutex_);
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     control_group_ = units::control_group_of(unit);
     up_ = had_processes_ = false;
     RETURN_IF_ERROR(host_.record("unit", name_, control_group_));
+    timer_ = timer;
+    if (!timer_.empty()) RETURN_IF_ERROR(host_.record("unit", timer_));
     taken_ = true;
     outside_ = look_outside();
     return {};
@@ -388,7 +466,9 @@ class SystemdUnit : public sdk::Instance {
   std::string unit_checksums_;
   std::optional<units::Needs> needs_;  // read again when the unit files change
   std::vector<std::string> config_files_;
-  std::string name_;
+  std::string name_;   // the service, which for a timer is its job
+  std::string timer_;  // empty unless Unit is a timer
+  TimerSwitch timer_switch_;
   Duration start_timeout_, stop_timeout_;
   std::atomic<bool> silent_ = false;  // systemd did not answer the last check
 
@@ -413,4 +493,4 @@ class SystemdUnit : public sdk::Instance {
 }  // namespace
 }  // namespace holdfast
 
-HOLDFAST_PLUGIN(holdfast::SystemdUnit, "systemd-unit", "Runs a systemd service", HOLDFAST_UNGUARDED)
+HOLDFAST_PLUGIN(holdfast::SystemdUnit, "systemd-unit", "Runs a systemd service or timer", HOLDFAST_UNGUARDED)

@@ -50,8 +50,12 @@ Status Freezer::freeze() {
   RETURN_IF_ERROR(group_.freeze(true));
   freeze_below();
   if (move(group_)) (void)group_.freeze(false);
-  watch_ = std::thread([this] { watch(); });
+  freeze_new_processes();
   return {};
+}
+
+void Freezer::freeze_new_processes() {
+  if (!watch_.joinable()) watch_ = std::thread([this] { watch(); });
 }
 
 void Freezer::thaw() {

@@ -25,6 +25,8 @@ class Freezer {
 
   // not_found: there is no such control group.
   Status freeze();
+  // Freezes the processes that appear later, even if the control group does not exist yet.
+  void freeze_new_processes();
   void thaw();
 
  private:

@@ -96,9 +96,9 @@ Result<Needs> read_needs(const std::string& name, Duration limit) {
 }
 
 Result<std::string> fingerprint(const std::string& name, Duration limit) {
-  const Bus::Names names = {{"org.freedesktop.systemd1.Unit", "FragmentPath"},
-                            {"org.freedesktop.systemd1.Unit", "DropInPaths"},
-                            {"org.freedesktop.systemd1.Service", "EnvironmentFiles"}};
+  Bus::Names names = {{"org.freedesktop.systemd1.Unit", "FragmentPath"},
+                      {"org.freedesktop.systemd1.Unit", "DropInPaths"}};
+  if (name.ends_with(".service")) names.emplace_back("org.freedesktop.systemd1.Service", "EnvironmentFiles");
   HOLDFAST_TRY(Properties all, Bus::shared().properties(object_of(name), names, limit));
   std::vector<std::string> paths{all["FragmentPath"].text};
   for (const char* more : {"DropInPaths", "EnvironmentFiles"})

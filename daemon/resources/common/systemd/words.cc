@@ -2,6 +2,7 @@
 
 #include "base/system/libc.h"
 #include "base/text/shell_word.h"
+#include "base/unit_type.h"
 
 #include <string.h>
 
@@ -26,28 +27,23 @@ std::string how_main_ended(const Unit& unit) {
 
 }  // namespace
 
-Result<std::string> service_name(const std::string& text) {
-  std::string name = text;
-  size_t dot = text.rfind('.');
-  std::string suffix = dot == std::string::npos ? "" : text.substr(dot);
-  for (const char* other : {".socket", ".target", ".mount", ".automount", ".swap", ".timer", ".path",
-                            ".slice", ".scope", ".device"})
-    if (suffix == other)
-      return fail(ErrorCode::invalid_argument,
-                  fmt::format("Cannot use Unit '{}': only services can be resources, not units of type {}",
-                              text, suffix.substr(1)));
-  if (suffix != ".service") name += ".service";
-  const std::string allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:-_.\\@";
-  size_t at = name.find('@');
-  if (name.size() >= 256 || name.find_first_not_of(allowed) != std::string::npos || at == 0 ||
-      name == ".service")
-    return fail(ErrorCode::invalid_argument,
-                fmt::format("Cannot use Unit '{}': this is not a valid unit name", text));
-  if (at != std::string::npos && name.substr(at) == "@.service")
+Result<std::string> unit_name(const std::string& text) {
+  if (!unit_can_be_resource(text))
     return fail(
         ErrorCode::invalid_argument,
-        fmt::format("Cannot use Unit '{}': this is a template. Name an instance, such as {}main.service",
-                    text, name.substr(0, at + 1)));
+        fmt::format("Cannot use Unit '{}': only services and timers can be resources, not units of type {}",
+                    text, unit_type(text)));
+  const std::string suffix = fmt::format(".{}", unit_type(text));
+  std::string name = text.ends_with(suffix) ? text : text + suffix;
+  const std::string allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:-_.\\@";
+  size_t at = name.find('@');
+  if (name.size() >= 256 || name.find_first_not_of(allowed) != std::string::npos || at == 0 || name == suffix)
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot use Unit '{}': this is not a valid unit name", text));
+  if (at != std::string::npos && name.substr(at) == "@" + suffix)
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot use Unit '{}': this is a template. Name an instance, such as {}main{}",
+                            text, name.substr(0, at + 1), suffix));
   return name;
 }
 

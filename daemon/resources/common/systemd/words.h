@@ -9,8 +9,8 @@
 
 namespace holdfast::units {
 
-// "nginx" → "nginx.service". invalid_argument: what cannot be the name of a service, or is one of a template.
-Result<std::string> service_name(const std::string& text);
+// "nginx" → "nginx.service". Fails for a template, and for a unit that is neither a service nor a timer.
+Result<std::string> unit_name(const std::string& text);
 // That the unit cannot be started at all, and what to do.
 Status usable(const Unit& unit);
 // That it would be started at boot too, beside the cluster. `chain`: by whom, from started_at_boot().

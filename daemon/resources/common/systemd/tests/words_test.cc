@@ -26,15 +26,15 @@ bool says(const std::string& text, const std::string& part) {
 }
 
 TEST(Words, NamesOfServices) {
-  EXPECT_EQ(service_name("nginx").value(), "nginx.service");
-  EXPECT_EQ(service_name("nginx.service").value(), "nginx.service");
-  EXPECT_EQ(service_name("postgresql@15-main").value(), "postgresql@15-main.service");
-  EXPECT_EQ(service_name("org.example.thing").value(), "org.example.thing.service");
+  EXPECT_EQ(unit_name("nginx").value(), "nginx.service");
+  EXPECT_EQ(unit_name("nginx.service").value(), "nginx.service");
+  EXPECT_EQ(unit_name("postgresql@15-main").value(), "postgresql@15-main.service");
+  EXPECT_EQ(unit_name("org.example.thing").value(), "org.example.thing.service");
   for (const char* bad : {"", ".service", "a b", "../x", "@x", "ä", "x/y"})
-    EXPECT_FALSE(service_name(bad)) << bad;
-  EXPECT_FALSE(service_name(std::string(300, 'x')));
-  EXPECT_TRUE(says(service_name("web.socket").error().text(), "socket"));
-  EXPECT_TRUE(says(service_name("postgresql@").error().text(), "template"));
+    EXPECT_FALSE(unit_name(bad)) << bad;
+  EXPECT_FALSE(unit_name(std::string(300, 'x')));
+  EXPECT_TRUE(says(unit_name("web.socket").error().text(), "socket"));
+  EXPECT_TRUE(says(unit_name("postgresql@").error().text(), "template"));
 }
 
 TEST(Words, WhatCannotBeStarted) {
