@@ -4,6 +4,7 @@
 
 #include "base/pacemaker_agents.h"
 #include "base/text/saved_text.h"
+#include "base/unit_type.h"
 #include "model/configuration/gap.h"
 #include "model/properties/address_notation.h"
 #include "model/properties/fields.h"
@@ -61,11 +62,10 @@ void report_other_parameters(Resource& resource, Names used, Names unneeded) {
 void keep_agent(Resource& resource) {
   std::vector<std::string> items;
   for (const auto& [name, value] : resource.parameters) {
-    // `cibsecret` keeps the value in a file on each node.
-    const bool is_elsewhere = value == "lrm://";
+    const bool is_elsewhere = is_omitted_secret(value);
     if (is_elsewhere)
-      resource.entry->differ(
-          fmt::format("Fill in the parameter {}, which 'cibsecret get' shows.", excerpt(name)));
+      resource.entry->differ(fmt::format(
+          "Fill in the parameter {}, which 'cibsecret get' or the live CIB shows.", excerpt(name)));
     items.push_back(name + "=" + (is_elsewhere ? std::string(core::gap_mark) : value));
   }
   const std::string agent = fmt::format("ocf:{}:{}", resource.provider, resource.agent);
@@ -248,6 +248,9 @@ bool translate_infrastructure(Resource& resource, bool has_cluster_storage) {
   } else if (is_in(agent, Names{"sfex", "scsi2reservation"})) {
     resource.fate = Fate::unneeded;
     resource.entry->differ("Holdfast reserves the disks of the group itself.");
+  } else if (agent == "storage-mon") {  // add_storage() refuses the agent if it checks other disks.
+    resource.fate = Fate::unneeded;
+    resource.entry->differ("Holdfast checks the same disks itself, and moves the groups that use them.");
   } else if (agent == "remote") {
     resource.refuse("Holdfast has no remote nodes: every node is a full member of the cluster.");
   } else if (agent.starts_with("Health") ||
@@ -260,6 +263,23 @@ bool translate_infrastructure(Resource& resource, bool has_cluster_storage) {
   return true;
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): parse_xml() limits the depth
+bool uses_ers_attribute(const Element& element) {
+  bool found = element.get("attribute").starts_with("runs_ers_") ||
+               element.get("score-attribute").starts_with("runs_ers_");
+  for (const Element& child : element.children) found = found || uses_ers_attribute(child);
+  return found;
+}
+
+// IS_ERS only makes the agent set the node attribute runs_ers_SID.
+void remove_is_ers(Resource& resource, bool is_used) {
+  resource.parameters.erase("IS_ERS");
+  if (is_used)
+    resource.entry->lose("IS_ERS is removed, so ASCS does not follow ERS. ENSA1 then loses its locks.");
+  else
+    resource.entry->differ("IS_ERS is removed, because no rule uses its node attribute.");
+}
+
 void translate_other_agent(Resource& resource) {
   const std::string& agent = resource.agent;
   if (agent == "ZFS" || agent == "Lustre") {
@@ -270,12 +290,6 @@ void translate_other_agent(Resource& resource) {
     if (parameter(resource, {"path"}).starts_with("/dev/drbd")) return resource.refuse(no_drbd);
     keep_storage_agent(resource, parameter(resource, {"path"}));
   } else {
-    if (agent == "SAPInstance" && is_set(resource, "IS_ERS")) {
-      resource.parameters.erase("IS_ERS");
-      resource.entry->lose(
-          "IS_ERS is removed, so ASCS does not follow ERS. ENSA2 works without it, but ENSA1 loses its "
-          "locks.");
-    }
     keep_agent(resource);
     resource.has_unguarded_data = is_in(agent, Names{"VirtualDomain", "Xen"});
     if (resource.has_unguarded_data)
@@ -305,9 +319,8 @@ void translate_service(Resource& resource) {
     choose_type(resource, core::script::type_name);
     set_property(resource, core::script::Script, name);
   } else {
-    for (const char* suffix : {".socket", ".target", ".mount", ".automount", ".swap", ".timer", ".path"})
-      if (name.ends_with(suffix))
-        return resource.refuse("Holdfast manages only systemd units of the type service.");
+    if (!unit_can_be_resource(name))
+      return resource.refuse("Holdfast manages only systemd services and timers.");
     choose_type(resource, core::systemd_unit::type_name);
     set_property(resource, core::systemd_unit::Unit, name);
   }
@@ -318,10 +331,13 @@ void translate_service(Resource& resource) {
 
 void translate_agents(Translation& t) {
   const bool has_cluster_storage = std::ranges::any_of(t.resources, is_cluster_storage);
+  const bool follows_ers =
+      uses_ers_attribute(t.cib.section("constraints")) || uses_ers_attribute(t.cib.section("resources"));
   std::set<core::objects::IpBytes> addresses;
   for (Resource& resource : t.resources) {
     if (is_in(resource.agent, Names{"drbd", "drbddisk", "drbd-attr"})) resource.refuse(no_drbd);
     if (!resource.is_imported()) continue;
+    if (resource.agent == "SAPInstance" && is_set(resource, "IS_ERS")) remove_is_ers(resource, follows_ers);
     if (resource.standard == "ocf")
       translate_ocf(t, resource, has_cluster_storage);
     else if (is_in(resource.standard, Names{"lsb", "systemd", "service"}))

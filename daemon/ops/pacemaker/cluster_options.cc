@@ -3,7 +3,6 @@
 
 #include "base/text/saved_text.h"
 #include "base/text/shell_word.h"
-#include "model/database/field.h"
 #include "ops/pacemaker/translation.h"
 
 namespace holdfast::pacemaker {
@@ -14,44 +13,6 @@ using Audience = Report::Audience;
 void read_section(Translation& t, const char* section, const char* kind, Values* values) {
   if (!t.cib.add_values(t.cib.section(section), kind, values))
     t.report.add(section, "defaults", Audience::all).lose("The values that depend on a rule are ignored.");
-}
-
-void report_properties(Translation& t) {
-  const auto lose_unless = [&](const char* name, const char* harmless, const char* reason) {
-    const std::string& value = value_of(t.properties, name);
-    if (!value.empty() && value != harmless) t.report.add(name, "property", Audience::all).lose(reason);
-  };
-  lose_unless("placement-strategy", "default", "Holdfast does not place groups by their utilization.");
-  lose_unless("node-health-strategy", "none",
-              "Holdfast has no node health scores. Set HealthProgram instead.");
-  if (parse_boolean(value_of(t.properties, "maintenance-mode"), false))
-    t.warnings.emplace_back(
-        "Pacemaker is in maintenance mode, so it does not stop a resource that you disable.");
-
-  const core::Names known{"placement-strategy",
-                          "node-health-strategy",
-                          "maintenance-mode",
-                          "symmetric-cluster",
-                          "stonith-enabled",
-                          "fencing-enabled",
-                          "stonith-timeout",
-                          "fencing-timeout",
-                          "stonith-watchdog-timeout",
-                          "fencing-watchdog-timeout",
-                          "default-resource-stickiness",
-                          "default-action-timeout",
-                          "dc-version",
-                          "cluster-infrastructure",
-                          "cluster-name",
-                          "have-watchdog",
-                          "last-lrm-refresh",
-                          "expected-quorum-votes"};
-  std::string others;
-  for (const auto& [name, value] : t.properties)
-    if (!is_in(name, known)) append_item(others, ", ", excerpt(name));
-  if (!others.empty())
-    t.report.add("crm_config", "property", Audience::cluster)
-        .differ(fmt::format("These properties tune Pacemaker, and do not apply to Holdfast: {}.", others));
 }
 
 void report_other_sections(Translation& t) {
@@ -81,7 +42,9 @@ Status read_cluster_options(Translation& t) {
     t.resource_defaults.try_emplace("resource-stickiness", old->second);
   if (const auto old = t.properties.find("default-action-timeout"); old != t.properties.end())
     t.operation_defaults.try_emplace("timeout", old->second);
-  report_properties(t);
+  if (parse_boolean(value_of(t.properties, "maintenance-mode"), false))
+    t.warnings.emplace_back(
+        "Pacemaker is in maintenance mode, so it does not stop a resource that you disable.");
   report_other_sections(t);
 
   t.nodes = t.cib.read_nodes();
@@ -97,6 +60,9 @@ Status read_cluster_options(Translation& t) {
     if (node.name.size() > name_bytes_max || !is_alphanumeric(node.name, "-._"))
       return fail(ErrorCode::invalid_argument,
                   fmt::format("the node name '{}' is not a host name", excerpt(node.name)));
+    if (parse_boolean(value_of(node.attributes, "maintenance"), false))
+      t.warnings.push_back(fmt::format(
+          "Node {} is in maintenance, so Pacemaker does not stop a resource that you disable.", node.name));
     if (parse_boolean(value_of(node.attributes, "standby"), false))
       t.warnings.push_back(
           fmt::format("Node {0} is in standby. To keep groups away from it, run: holdfast node pause {0}",

@@ -1,6 +1,8 @@
 // Turns the storage stacks and the orders within each group into the Dependencies of its resources.
 #include <algorithm>
+#include <utility>
 
+#include "model/configuration/gap.h"
 #include "model/properties/fields.h"
 #include "ops/pacemaker/graph.h"
 #include "ops/pacemaker/translation.h"
@@ -59,11 +61,54 @@ void write_dependencies(const Translation& t, Resource& resource, const std::set
   names.reserve(providers.size());
   for (const size_t i : providers) names.push_back(t.resources[i].name);
   if (resource.settings.type() == core::md_mirror::type_name && !names.empty()) names = {join(names, "|")};
+  if (resource.lacks_storage) {
+    names.emplace_back(core::gap_mark);
+    resource.settings.set_list(core::resource::Dependencies,
+                               {names.back()});  // stays if the list is too long
+  }
   if (!resource.settings.set_list(core::resource::Dependencies, names))
     resource.entry->lose("The list of dependencies exceeds 64 KiB.");
+  resource.providers = providers;
+}
+
+bool is_refused_storage(const Resource& resource) {
+  const core::Names agents{"drbd",   "drbddisk",   "Filesystem",  "LVM",    "LVM-activate",     "Raid1",
+                           "mdraid", "crypt",      "ZFS",         "Lustre", "iSCSILogicalUnit", "iscsi",
+                           "rbd",    "sg_persist", "mpathpersist"};
+  return resource.fate == Resource::Fate::refused &&
+         (resource.storage.provides || is_in(resource.agent, agents));
 }
 
 }  // namespace
+
+// The direction of a constraint does not matter here, because a needless gap costs less than a missing gap.
+void find_missing_storage(Translation& t) {
+  std::vector<std::vector<const Entry*>> ties(t.resources.size());
+  for (const Entry* tie : t.ties)
+    for (const size_t i : tie->resources()) ties[i].push_back(tie);
+  std::vector<std::pair<size_t, const Resource*>> open;  // with the refused storage
+  for (size_t i = 0; i < t.resources.size(); ++i) {
+    if (is_refused_storage(t.resources[i])) open.emplace_back(i, &t.resources[i]);
+    for (const size_t below : t.resources[i].storage_below)
+      if (is_refused_storage(t.resources[below])) open.emplace_back(i, &t.resources[below]);
+  }
+  std::set<const Entry*> visited;
+  for (size_t next = 0; next < open.size(); ++next) {
+    const auto [index, storage] = open[next];
+    Resource& resource = t.resources[index];
+    if (std::exchange(resource.lacks_storage, true)) continue;
+    if (resource.is_imported()) {
+      resource.entry->differ(
+          fmt::format("The storage {} was refused. In Dependencies, replace the mark with the new storage, "
+                      "or remove the mark if {} needs none.",
+                      storage->name, resource.name));
+    } else if (resource.fate == Resource::Fate::refused || resource.affects_placement()) {
+      for (const Entry* tie : ties[index])
+        if (visited.insert(tie).second)
+          for (const size_t other : tie->resources()) open.emplace_back(other, storage);
+    }
+  }
+}
 
 void set_dependencies(Translation& t) {
   const Orders orders = without_cycles(t, without_cycles(t, orders_within_groups(t), true), false);

@@ -92,7 +92,7 @@ void read_options(const Resource& resource, PowerDevice* device) {
     else if (!is_valid_option(name, value))
       resource.entry->lose(fmt::format("Holdfast does not allow the option {}.", excerpt(name)));
     else
-      device->options[name] = value == "lrm://" ? core::gap_mark : value;
+      device->options[name] = is_omitted_secret(value) ? core::gap_mark : value;
   }
   if (!ignored.empty())
     resource.entry->differ(fmt::format("Holdfast does not need these parameters: {}.", ignored));
@@ -231,7 +231,7 @@ void translate_fencing(Translation& t) {
     if (resource.standard != "stonith" || !resource.is_imported()) continue;
     resource.fate = Resource::Fate::unneeded;
     resource.entry->set_audience(Report::Audience::cluster);
-    if (!enabled || same_letters(value_of(resource.meta, "target-role"), "Stopped")) {
+    if (!enabled || resource.is_disabled) {
       resource.entry->differ("The device is not in use, because it or all fencing is disabled.");
       continue;
     }

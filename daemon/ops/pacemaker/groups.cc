@@ -1,5 +1,6 @@
 // Joins the resources that must run together into groups, and chooses the owners and checks of each group.
 #include <algorithm>
+#include <utility>
 
 #include "model/properties/fields.h"
 #include "model/properties/ip_text.h"
@@ -39,6 +40,42 @@ NodeMask allowed_nodes(const Translation& t, const Indexes& members) {
   return allowed;
 }
 
+// `group online` starts all resources of a group. A disabled resource and its dependents therefore form a
+// group of their own, which follows the rest.
+void separate_disabled(Translation& t) {
+  std::vector<Indexes> dependents(t.resources.size());
+  for (const Link& link : t.links)
+    if (link.stops_dependent()) dependents[link.provider].push_back(link.dependent);
+  Indexes open;
+  for (size_t i = 0; i < t.resources.size(); ++i)
+    if (t.resources[i].is_disabled) open.push_back(i);
+  for (size_t next = 0; next < open.size(); ++next)
+    for (const size_t i : dependents[open[next]])
+      if (!std::exchange(t.resources[i].is_disabled, true)) open.push_back(i);
+  for (Link& link : t.links) {
+    const Resource& dependent = t.resources[link.dependent];
+    if (link.colocates() && dependent.clone == nullptr && dependent.is_disabled &&
+        !t.resources[link.provider].is_disabled)
+      link.kind = Link::Kind::together;
+  }
+}
+
+void report_disabled(Translation& t, Group& group) {
+  group.is_disabled = std::ranges::all_of(
+      group.resources, [&](size_t i) { return t.resources[i].is_disabled || t.resources[i].id.empty(); });
+  for (const size_t i : group.resources) {
+    const Resource& resource = t.resources[i];
+    if (!resource.is_disabled) continue;
+    if (group.is_disabled)
+      resource.entry->differ(fmt::format(
+          "The resource is disabled, and stays stopped until you run: holdfast group online {}", group.name));
+    else
+      resource.entry->lose(fmt::format(
+          "The resource is disabled, but starts with its group. Stop it with: holdfast resource offline {}",
+          resource.name));
+  }
+}
+
 // Returns the allowed nodes of each resource. A colocated resource with fewer nodes than its primary stays
 // in a group of its own, so that the primary keeps all its nodes.
 std::vector<NodeMask> join_resources(const Translation& t, Partition* partition) {
@@ -55,6 +92,7 @@ std::vector<NodeMask> join_resources(const Translation& t, Partition* partition)
     const Resource& dependent = t.resources[link.dependent];
     const Resource& primary = t.resources[link.provider];
     if (link.kind != Link::Kind::together || dependent.clone != nullptr || primary.clone != nullptr) continue;
+    if (dependent.is_disabled != primary.is_disabled) continue;
     if ((allowed[link.provider] & ~allowed[link.dependent]).none() || !dependent.is_imported() ||
         !primary.is_imported())
       partition->join(link.dependent, link.provider);
@@ -174,7 +212,11 @@ void report_clone(const Resource& member, const Group& group) {
 
 void name_group(Translation& t, Group& group, NamePool* names) {
   const auto in_group = std::ranges::find_if(group.resources, [&](size_t i) {
-    return t.resources[i].container != nullptr && t.resources[i].container->name == "group";
+    const Element* container = t.resources[i].container;
+    if (container == nullptr || container->name != "group") return false;
+    // The running part of a group keeps the name.
+    return !t.resources[i].is_disabled ||
+           t.resources[t.members.at(container->id()).resources.front()].is_disabled;
   });
   const Element* source = in_group == group.resources.end() ? nullptr : t.resources[*in_group].container;
   group.name = names->take(source != nullptr ? source->id() : t.resources[group.resources.front()].name);
@@ -190,6 +232,7 @@ void name_group(Translation& t, Group& group, NamePool* names) {
 }  // namespace
 
 void form_groups(Translation& t) {
+  separate_disabled(t);
   Partition partition(t.resources.size());
   const auto allowed = join_resources(t, &partition);
   NamePool names;
@@ -207,6 +250,7 @@ void form_groups(Translation& t) {
     if (group.resources.empty()) continue;
     group.settings.set_number(core::group::PersistentState, 0);
     name_group(t, group, &names);
+    report_disabled(t, group);
     set_owners(t, group, members);
     const Resource& leading = t.resources[group.resources.front()];
     group.parallel = leading.clone != nullptr;

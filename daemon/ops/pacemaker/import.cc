@@ -22,7 +22,9 @@ Status translate(Translation& t, StorageFinder& finder) {
       translate_agents,     [&](Translation&) { add_storage(t, finder); },
       translate_operations, read_locations,
       read_links,           form_groups,
-      set_dependencies,     set_relations};
+      find_missing_storage, set_dependencies,
+      set_relations,        set_failure_policies,
+      compare_failures,     report_properties};
   for (const auto& step : steps) {
     step(t);
     if (t.cib.is_exhausted())
@@ -79,6 +81,9 @@ void add_warnings(const Translation& t, const std::set<size_t>& selected, Import
   for (size_t index = 0; index < t.groups.size(); ++index) {
     const Group& group = t.groups[index];
     const bool is_selected = selected.contains(index);
+    if (is_selected && group.is_disabled)
+      result->warnings.push_back(fmt::format(
+          "Group {} is disabled in Pacemaker. To keep it stopped, do not bring it online.", group.name));
     for (const size_t other : group.related) {
       if (is_selected && !selected.contains(other))
         result->warnings.push_back(
@@ -127,6 +132,7 @@ Result<Import> run_import(Translation& t, StorageFinder& finder) {
     item.accepted = item.lossy && accepted.contains(item.id);
     if (item.lossy && !item.accepted) result.unaccepted.push_back(item.id);
   }
+  if (!groups.empty()) result.general_differences = general_differences();
   result.warnings = t.warnings;
   add_warnings(t, selected, &result);
   return result;

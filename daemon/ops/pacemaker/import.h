@@ -59,8 +59,9 @@ struct Import {
   std::vector<std::string> groups;
   std::vector<ReportItem> items;
   std::vector<std::string> warnings;
-  std::vector<std::string> gaps;        // the values that the user must fill in
-  std::vector<std::string> unaccepted;  // ids. The file must not be used unless this is empty.
+  std::vector<std::string> general_differences;  // true of every import
+  std::vector<std::string> gaps;                 // the values that the user must fill in
+  std::vector<std::string> unaccepted;           // ids. The file must not be used unless this is empty.
 };
 
 // Fails with `invalid_argument` for a document that is not a CIB or exceeds a limit, and with `not_found` for

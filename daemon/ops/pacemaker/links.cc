@@ -33,12 +33,13 @@ class LinkReader {
   void read_colocation() {
     const auto sets = read_sets("rsc", "with-rsc");
     const std::string& attribute = constraint_.get("node-attribute");
+    const int score = parse_score(constraint_.get("score"));
+    if (score >= 0) t_.ties.push_back(&entry_);
     if (!is_usable(sets)) return;
     if (!attribute.empty() && attribute != "#uname")
       return entry_.lose("Holdfast relates groups only by node, not by a node attribute.");
     if (!parse_boolean(constraint_.get("influence"), true))
       entry_.lose("A failure of the dependent resource can move the other resource.");
-    const int score = parse_score(constraint_.get("score"));
     for (size_t i = 0; i < sets.size(); ++i) {
       if (sets[i].sequential) colocate_within(sets[i], score);
       if (i > 0) colocate(sets[i - 1].front(), sets[i].back(), score);
@@ -47,6 +48,7 @@ class LinkReader {
 
   void read_order() {
     auto sets = read_sets("first", "then");
+    t_.ties.push_back(&entry_);
     if (!is_usable(sets)) return;
     if (sets.front().element == nullptr) {
       sets[0].action = constraint_.get("first-action");
@@ -134,8 +136,10 @@ class LinkReader {
   void add(LinkKind kind, const std::vector<size_t>& dependents, const std::vector<size_t>& providers) {
     constexpr size_t steps_per_link = 8;
     if (!t_.cib.spend(dependents.size() * providers.size() * steps_per_link)) return;
+    const bool is_one_way = !parse_boolean(constraint_.get("symmetrical"), true);
     for (const size_t dependent : dependents)
-      for (const size_t provider : providers) t_.links.push_back({kind, dependent, provider, &entry_});
+      for (const size_t provider : providers)
+        t_.links.push_back({kind, dependent, provider, &entry_, is_one_way});
   }
 
   void colocate(const std::vector<const Members*>& dependents, const std::vector<const Members*>& primaries,
@@ -145,7 +149,9 @@ class LinkReader {
     if (score == infinity) kind = LinkKind::together;
     if (score == -infinity) kind = LinkKind::apart;
     const auto first = ends(dependents, End::first, &Members::colocated);
-    add(kind, first, ends(primaries, End::first, &Members::colocated));
+    // A mandatory colocation with a group needs all its members.
+    add(kind, first,
+        ends(primaries, kind == LinkKind::together ? End::last : End::first, &Members::colocated));
   }
 
   void colocate_within(const ResourceSet& set, int score) {

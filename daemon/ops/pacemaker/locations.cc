@@ -30,10 +30,13 @@ class LocationReader {
   void read(const Element& constraint) {
     Entry& entry = t_.report.add(constraint.id(), "location");
     const auto targets = targets_of(constraint, entry);
-    if (constraint.id().starts_with("cli-prefer-") || constraint.id().starts_with("cli-ban-") ||
-        constraint.id().starts_with("cli-standby-"))
+    if (constraint.id().starts_with("cli-prefer-"))
       return entry.differ("The constraint is left over from a manual move.");
     if (std::ranges::none_of(targets, [&](const Members* members) { return matters(*members); })) return;
+    // A move without a destination and a deliberate ban get the same id.
+    if (constraint.id().starts_with("cli-ban-") || constraint.id().starts_with("cli-standby-"))
+      return entry.lose(
+          "The ban may be deliberate, or left over from a manual move. To keep it, set PossibleOwners.");
     const std::string& role = constraint.get("role");
     if (!role.empty() && role != "Started" && role != "Slave" && role != "Unpromoted")
       return entry.lose("The constraint applies to a role that Holdfast does not have.");

@@ -1,7 +1,6 @@
 // Translates the operations and meta-attributes of each resource into its timeouts and restart policy.
 #include <algorithm>
 
-#include "base/text/saved_text.h"
 #include "model/properties/fields.h"
 #include "ops/pacemaker/translation.h"
 
@@ -79,59 +78,105 @@ void set_checks(Resource& resource) {
     resource.entry->differ("Holdfast's own check replaces OCF_CHECK_LEVEL.");
 }
 
-void set_failure_policy(Resource& resource) {
-  Settings& settings = resource.settings;
-  if (const int threshold = parse_score(value_of(resource.meta, "migration-threshold")); threshold > 0)
-    settings.set_number(common::RestartThreshold, static_cast<uint64_t>(threshold - 1));
-  if (const auto period = time_of(resource, resource.meta, "failure-timeout"))
-    set_duration(resource, common::RestartPeriod, *period);
-  if (!parse_boolean(value_of(resource.meta, "critical"), true))
-    settings.set(common::RestartAction, "RestartNoNotify");
-  for (const Operation& operation : resource.operations) {
-    const std::string& action = value_of(operation.values, "on-fail");
-    if (operation.name != "monitor" && operation.name != "start") continue;
-    if (action == "block" || action == "stop") {
-      if (operation.name == "monitor") settings.set(common::RestartAction, "DontRestart");
-      if (operation.name == "start") resource.entry->lose("A failed start is retried, despite on-fail.");
-      if (action == "block")
-        resource.entry->differ("Holdfast stops the failed resource, where on-fail=block left it alone.");
+// Returns the values of on-fail for the operations of this name. An empty string stands for the default.
+std::set<std::string> failure_actions(const Translation& t, const Resource& resource,
+                                      const std::string& name) {
+  const auto action_in = [&](const Values& values) {
+    const std::string action = to_lower_ascii(value_of(values, "on-fail"));
+    return action == (name == "stop" ? "fence" : "restart") ? "" : action;
+  };
+  std::set<std::string> actions;
+  for (const Operation& operation : resource.operations)
+    if (operation.name == name &&
+        (name == "monitor" || actions.empty()))  // The primitive overrides its template.
+      actions.insert(action_in(operation.values));
+  if (actions.empty()) actions.insert(action_in(t.operation_defaults));
+  return actions;
+}
+
+void set_failure_actions(Translation& t, Resource& resource) {
+  Entry& entry = *resource.entry;
+  const auto checks = failure_actions(t, resource, "monitor");
+  if (checks.size() > 1)
+    entry.lose("Holdfast reacts to all failed checks alike, despite their different on-fail.");
+  for (const std::string& action : checks) {
+    if (action == "block") {
+      entry.lose("Holdfast stops the failed resource, where on-fail=block left it alone.");
     } else if (action == "fence" || action == "standby") {
-      settings.set_number(common::RestartThreshold, 0);
-      resource.entry->differ(
-          "A failure moves the group at once. The node is not fenced or put into standby.");
+      resource.settings.set_number(common::RestartThreshold, 0);
+      entry.lose("A failure moves the group at once. The node is not fenced or put into standby.");
     } else if (action == "ignore") {
-      settings.set_number(common::ToleratedCheckFailures, common::ToleratedCheckFailures.max);
-      resource.entry->lose(
+      resource.settings.set_number(common::ToleratedCheckFailures, common::ToleratedCheckFailures.max);
+      entry.lose(
           "Holdfast ignores failed checks only up to a limit, and restarts a service that has stopped.");
+    } else if (!action.empty() && action != "stop") {
+      entry.lose("A failed check causes a restart, despite on-fail.");
     }
+  }
+  const std::string start = *failure_actions(t, resource, "start").begin();
+  if (checks.contains("block") || checks.contains("stop")) {
+    resource.settings.set(common::RestartAction, "DontRestart");
+    if (start != "stop")
+      entry.lose(
+          "The resource also stays stopped after a failed start, because of the on-fail of its check.");
+  } else if (!start.empty()) {
+    entry.lose("A failed start is retried, despite on-fail.");
+  }
+  if (const std::string stop = *failure_actions(t, resource, "stop").begin(); stop == "block") {
+    Group& group = t.groups[resource.group];
+    group.settings.set_number(core::group::CausesFence, 0);
+    entry.differ(
+        fmt::format("on-fail=block applies to all of group {}, which never causes a fence.", group.name));
+  } else if (!stop.empty()) {
+    entry.lose("A failed stop blocks the group and can cause a fence, despite on-fail.");
   }
 }
 
-void report_meta_attributes(Resource& resource) {
+// Pacemaker leaves a node after one failed start. Holdfast counts it as a restart, so the limits must be
+// reachable even by starts that time out.
+void set_restart_limits(const Translation& t, Resource& resource, std::optional<uint64_t> expiry_ms) {
+  constexpr int threshold_max = 100;
+  uint64_t restarts = common::RestartThreshold.fallback;
+  if (const int threshold = parse_score(value_of(resource.meta, "migration-threshold"));
+      threshold > threshold_max) {
+    resource.entry->differ(
+        "The high migration-threshold counts as unset, so that a failed start moves the group.");
+  } else if (threshold > 0) {
+    restarts = static_cast<uint64_t>(threshold - 1);
+    resource.settings.set_number(common::RestartThreshold, restarts);
+  }
+  const uint64_t needed_ms = restarts * (timeout_of(t, resource, "start") + timeout_of(t, resource, "stop"));
+  if (needed_ms > expiry_ms.value_or(common::RestartPeriod.fallback)) {
+    set_duration(resource, common::RestartPeriod, needed_ms);
+    if (expiry_ms)
+      resource.entry->differ(
+          "RestartPeriod exceeds failure-timeout, so that starts that time out move the group.");
+  } else if (expiry_ms) {
+    set_duration(resource, common::RestartPeriod, *expiry_ms);
+  }
+}
+
+// FailoverPeriod counts whole hours. A higher FailoverThreshold would move a broken group back and forth
+// without a pause, so early retries stand for a shorter failure-timeout.
+void set_retries(Resource& resource, uint64_t expiry_ms) {
+  constexpr uint64_t failover_period_min_ms = 3'600'000, pause_max_ms = 60'000;
+  if (expiry_ms >= failover_period_min_ms) return;
+  const uint64_t pause_ms = std::min(expiry_ms, pause_max_ms);
+  set_duration(resource, common::RetryPeriodOnFailure, pause_ms);
+  resource.entry->differ(
+      fmt::format("Failovers expire after an hour, later than failure-timeout. When they are used up, the "
+                  "resource restarts after {} ms.",
+                  pause_ms));
+}
+
+void report_unmanaged(Resource& resource) {
   const Values& meta = resource.meta;
   Entry& entry = *resource.entry;
-  if (same_letters(value_of(meta, "target-role"), "Stopped"))
-    entry.differ(fmt::format(
-        "The resource is disabled, but starts with its group. Stop it with: holdfast resource offline {}",
-        resource.name));
   if (!parse_boolean(value_of(meta, "is-managed"), true) ||
       parse_boolean(value_of(meta, "maintenance"), false))
     entry.differ(fmt::format(
         "The resource is unmanaged. For the same state, run: holdfast cluster maintenance resource:{}",
         resource.name));
-  if (parse_boolean(value_of(meta, "allow-migrate"), false))
-    entry.lose("Holdfast has no live migration. A move stops and starts the resource.");
-  const core::Names known{"target-role",     "is-managed",          "maintenance",
-                          "allow-migrate",   "migration-threshold", "failure-timeout",
-                          "critical",        "resource-stickiness", "priority",
-                          "collocated",      "clone-max",           "clone-node-max",
-                          "globally-unique", "interleave",          "notify",
-                          "ordered",         "promotable",          "clone-min"};
-  std::string ignored;
-  for (const auto& [name, value] : meta)
-    if (!is_in(name, known)) append_item(ignored, ", ", excerpt(name));
-  if (!ignored.empty())
-    entry.differ(fmt::format("These meta-attributes do not apply to Holdfast: {}.", ignored));
 }
 
 }  // namespace
@@ -146,8 +191,37 @@ void translate_operations(Translation& t) {
       resource.entry->differ("The description is omitted, because it contains a control character.");
     set_timeouts(t, resource);
     set_checks(resource);
-    set_failure_policy(resource);
-    report_meta_attributes(resource);
+    report_unmanaged(resource);
+    report_attributes(t, resource);
+  }
+}
+
+void set_failure_policies(Translation& t) {
+  // A resource that follows no other resource fails over even if it is not critical.
+  for (const Link& link : t.links) {
+    Resource& dependent = t.resources[link.dependent];
+    const Resource& primary = t.resources[link.provider];
+    if (link.colocates() && dependent.is_imported() && primary.is_imported() && primary.clone == nullptr &&
+        !parse_boolean(value_of(dependent.meta, "critical"), true))
+      dependent.settings.set(common::RestartAction, "RestartNoNotify");
+  }
+  for (Group& group : t.groups) {
+    std::set<uint64_t> expiries;
+    for (const size_t i : group.resources) {
+      Resource& resource = t.resources[i];
+      if (resource.id.empty()) continue;
+      const auto expiry_ms = time_of(resource, resource.meta, "failure-timeout");
+      set_restart_limits(t, resource, expiry_ms);
+      set_failure_actions(t, resource);
+      if (!expiry_ms) continue;
+      expiries.insert(*expiry_ms);
+      if (failure_actions(t, resource, "monitor").contains("stop"))
+        resource.entry->lose("After on-fail=stop, the resource stays stopped despite failure-timeout.");
+      else
+        set_retries(resource, *expiry_ms);
+    }
+    if (!expiries.empty() && !group.parallel)
+      group.settings.set_time(core::group::FailoverPeriod, *expiries.begin());
   }
 }
 

@@ -209,6 +209,7 @@ class RelationBuilder {
         relation.lose("The list of related groups exceeds 64 KiB.");
       if (relation.is_lost) continue;
       from.related.insert(relation.to);
+      if (relation.property == property::Requires) t_.groups[relation.to].required_by.insert(relation.from);
       relation.entry->take(fmt::format("Becomes {}={} of group {}.", relation.property,
                                        t_.groups[relation.to].name, from.name));
     }
@@ -230,23 +231,8 @@ class RelationBuilder {
     }
   }
 
-  // In Pacemaker, a failed stop with on-fail=block leaves the node running.
-  void opt_out_of_fencing() {
-    for (Group& group : t_.groups)
-      for (const size_t index : group.resources) {
-        const auto& operations = t_.resources[index].operations;
-        const auto stop = std::ranges::find(operations, "stop", &Operation::name);
-        if (value_of(stop == operations.end() ? t_.operation_defaults : stop->values, "on-fail") != "block")
-          continue;
-        group.settings.set_number(property::CausesFence, 0);
-        t_.resources[index].entry->differ(
-            fmt::format("on-fail=block applies to all of group {}, which never causes a fence.", group.name));
-      }
-  }
-
   void set_await_reset() {
     if (!t_.has_fencing) return;
-    opt_out_of_fencing();
     for (const Relation* relation : in_order({property::Requires}))
       if (t_.groups[relation->to].parallel)
         t_.groups[relation->from].has_unguarded_data |= t_.groups[relation->to].has_unguarded_data;

@@ -54,7 +54,12 @@ void read_operations(Translation& t, const Element& primitive, Resource& resourc
     if (auto level = parameters.extract("OCF_CHECK_LEVEL")) values.insert(std::move(level));
     if (!parameters.empty()) resource.entry->lose("The parameters of a single operation are ignored.");
     t.cib.inherit(t.operation_defaults, &values);
-    if (parse_boolean(value_of(values, "enabled"), true))
+    if (!parse_boolean(value_of(values, "enabled"), true)) continue;
+    const std::string role = value_of(values, "role");
+    if (role == "Stopped")
+      resource.entry->lose("Holdfast does not check a resource on the nodes where it is stopped.");
+    else if (role != "Master" &&
+             role != "Promoted")  // pcs adds these, but only a promotable clone runs them.
       resource.operations.push_back({op.get("name"), std::move(values)});
   }
 }
@@ -93,6 +98,7 @@ size_t read_primitive(Translation& t, const Element& element, const Inherited& i
   t.cib.inherit(inherited.parameters, &resource.parameters);
   t.cib.inherit(inherited.meta, &resource.meta);
   t.cib.inherit(t.resource_defaults, &resource.meta);
+  resource.is_disabled = same_letters(value_of(resource.meta, "target-role"), "Stopped");
   if (resource.meta.contains("remote-node"))
     resource.refuse("Holdfast has no guest nodes: every node is a full member of the cluster.");
   return index;
@@ -159,6 +165,7 @@ const Members& read_resource(Translation& t, const Element& element, const Inher
     placeholder.fate = Resource::Fate::refused;
   }
   for (const size_t member : members.resources) entry.concern(member);
+  if (is_group) t.ties.push_back(&entry);
   if (is_group) link_members(t, members, entry);
   return members;
 }

@@ -21,6 +21,16 @@ uint32_t partition_in_name(const std::string& device) {
   return is_partition ? to_number<uint32_t>(device.substr(digits)).value_or(0) : 0;
 }
 
+bool is_on_disk(const std::string& device, const std::string& disk) {
+  const uint32_t partition = partition_in_name(device);
+  return device == disk ||
+         (partition != 0 &&
+          std::ranges::any_of(core::Names{"", "p", "-part"}, [&](std::string_view separator) {
+            return device == fmt::format("{}{}{}", disk, separator, partition) &&
+                   (separator != "p" || !disk.starts_with("/dev/sd"));
+          }));
+}
+
 // Returns the volume group in "/dev/VG/LV", or an empty string.
 std::string volume_group_in_path(const std::string& device) {
   const auto parts = split_words(device, "/");
@@ -53,6 +63,14 @@ class StorageBuilder {
       if (resource.settings.type() == core::ocf_agent::type_name && !resource.storage_below.empty())
         guard_agent(resource);
     }
+    for (Resource& resource : t_.resources) {
+      if (resource.agent != "storage-mon" || resource.fate != Resource::Fate::unneeded) continue;
+      const auto drives = split_words(value_of(resource.parameters, "drives"));
+      if (drives.empty() ||
+          !std::ranges::all_of(drives, [&](const auto& drive) { return is_checked(drive); }))
+        resource.refuse(
+            "The agent needs Pacemaker, and checks a disk that no imported resource is known to use.");
+    }
   }
 
  private:
@@ -60,6 +78,17 @@ class StorageBuilder {
 
   static Key key_of(const Layer& layer) {
     return {layer.kind, layer.kind == LayerKind::disk ? to_lower_ascii(layer.name) : layer.name};
+  }
+
+  // True if the drive becomes a physical-disk resource.
+  bool is_checked(const std::string& drive) {
+    if (!t_.cib.spend(t_.resources.size())) return false;
+    if (const auto layer = finder_.layer_of(drive, nodes_); layer && providers_.contains(key_of(*layer)))
+      return true;
+    return providers_.contains(key_of({LayerKind::disk, drive})) ||
+           std::ranges::any_of(t_.resources, [&](const Resource& user) {
+             return user.is_imported() && is_on_disk(user.storage.device, drive);
+           });
   }
 
   void register_provider(size_t index) {

@@ -59,6 +59,8 @@ struct Resource {
   StorageUse storage;
   std::vector<size_t> storage_below;
   bool uses_supplied_disks = false;
+  bool lacks_storage = false;       // The resource may need storage that was refused.
+  bool is_disabled = false;         // by its own target-role, or by that of a resource that it needs
   bool has_unguarded_data = false;  // No reservation protects the data.
 
   // The result of the location constraints.
@@ -67,6 +69,7 @@ struct Resource {
   std::map<std::string, std::set<Entry*>> probes;  // by attribute, with the constraints that use them
 
   size_t group = 0;
+  std::set<size_t> providers;  // its Dependencies
 
   bool is_imported() const { return fate == Fate::imported; }
   // An unneeded resource still ties other resources together, unless it runs on every node.
@@ -108,6 +111,11 @@ struct Link {
   Kind kind;
   size_t dependent, provider;
   Entry* entry;
+  bool is_one_way = false;  // an order with symmetrical=false
+
+  bool colocates() const { return kind == Kind::same_group || kind == Kind::together; }
+  // True if Pacemaker stops the dependent when the provider cannot run.
+  bool stops_dependent() const { return colocates() || (kind == Kind::after && !is_one_way); }
 };
 
 struct Group {
@@ -116,8 +124,10 @@ struct Group {
   Settings settings{core::Scope::group};
   NodeMask owners;
   bool parallel = false;
+  bool is_disabled = false;
   bool has_unguarded_data = false;
   std::set<size_t> related;  // the groups that its properties name
+  std::set<size_t> required_by;
 };
 
 struct Translation {
@@ -141,6 +151,7 @@ struct Translation {
   std::map<std::string, std::vector<std::string>> collections;  // the ids in each tag and template
   std::map<std::string, Probe> probes;                          // by attribute
   std::vector<Link> links;
+  std::vector<const Entry*> ties;  // the groups, orders and positive colocations, even if they are lost
   std::vector<Group> groups;
 
   NodeMask all_nodes() const { return ~NodeMask() >> (nodes_max - nodes.size()); }
@@ -167,10 +178,22 @@ void read_locations(Translation& t);
 void read_links(Translation& t);
 // Joins the resources into groups, and sets their owners and checks.
 void form_groups(Translation& t);
+// Marks the resources that are tied to refused storage.
+void find_missing_storage(Translation& t);
 // Sets the dependencies within each group.
 void set_dependencies(Translation& t);
 // Sets the relations between groups, and AwaitReset.
 void set_relations(Translation& t);
+// Translates on-fail and the meta-attributes that count failures.
+void set_failure_policies(Translation& t);
+// Reports a loss where a lasting failure stops other resources than in Pacemaker.
+void compare_failures(Translation& t);
+// Reports the cluster properties that are not translated.
+void report_properties(Translation& t);
+
+// Reports the meta-attributes and operation attributes that are not translated.
+void report_attributes(Translation& t, Resource& resource);
+std::vector<std::string> general_differences();
 
 // Returns the file for these groups. `cluster` includes the settings of the cluster.
 std::string file_text(const Translation& t, const std::vector<size_t>& groups, bool cluster);

@@ -88,6 +88,11 @@ bool parse_boolean(std::string_view text, bool otherwise) {
   return otherwise;
 }
 
+bool is_omitted_secret(std::string_view value) {
+  return value == "lrm://" ||
+         (value.starts_with("****") && value.find_first_not_of('*') == std::string_view::npos);
+}
+
 std::vector<std::string> split_words(std::string_view text, std::string_view separators) {
   std::vector<std::string> words;
   for (size_t begin = text.find_first_not_of(separators); begin != std::string_view::npos;) {

@@ -27,6 +27,9 @@ std::optional<uint64_t> parse_time_ms(std::string_view text);
 
 bool parse_boolean(std::string_view text, bool otherwise);
 
+// True for a secret that `cibsecret` keeps in a file on each node, or that crm_report has masked.
+bool is_omitted_secret(std::string_view value);
+
 // Returns the non-empty parts between any of the separators.
 std::vector<std::string> split_words(std::string_view text, std::string_view separators = " \t\n,;");
 

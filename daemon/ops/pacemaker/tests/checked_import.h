@@ -37,14 +37,16 @@ inline Status read_settings(const toml::node& table, core::Scope scope, core::Se
         {},
         node.is_array()};
     if (node.is_array())
-      for (const auto& item : *node.as_array()) input.list.emplace_back(item.value_or(""));
+      for (const auto& item : *node.as_array())
+        if (const std::string text = item.value_or(""); name != "Dependencies" || text != "<FILL IN>")
+          input.list.push_back(text);
     HOLDFAST_TRY((*out)[std::string(name.str())], core::read_setting(scope, type, name.str(), input));
   }
   return {};
 }
 
 // Returns the database of a cluster of n1, n2 and n3 that has only the objects of the file. A gap in a disk
-// gets an identity of its own.
+// gets an identity of its own, and a gap in Dependencies is removed.
 inline Result<core::Tree> applied(const std::string& file) {
   namespace cluster = core::testing_cluster;
   HOLDFAST_TRY(const toml::table root, parse_toml(file, "imported.toml"));
@@ -63,7 +65,7 @@ inline Result<core::Tree> applied(const std::string& file) {
 
   core::Tree tree;
   cluster::apply(tree, core::initial_database(
-                           {"c0ffee", "demo", 4, "n1", {"lan=2001:db8:f::1"}, 0, std::string(64, '1')}));
+                           {"c0ffee", "demo", 5, "n1", {"lan=2001:db8:f::1"}, 0, std::string(64, '1')}));
   for (const std::string n : {"2", "3"})
     RETURN_IF_ERROR(cluster::run(tree, cluster::Asked(api::Command::NODE_ADD, "n" + n)
                                            .with("Addresses", "lan=2001:db8:f::" + n)

@@ -35,6 +35,7 @@ TEST(Locations, Bans) {
   EXPECT_EQ(result.resource("a", "PossibleOwners"), "n2,n3");
   EXPECT_EQ(result.resource("b", "PossibleOwners"), "n1,n3");
   EXPECT_EQ(result.resource("c", "PossibleOwners") + result.group("c", "PreferredOwners"), "");
+  EXPECT_EQ(result.outcome("cli-ban-c-on-n1"), "dropped lossy");
   EXPECT_EQ(result.outcome("cli-prefer-c"), "dropped");
   EXPECT_EQ(result.resource("d2", "PossibleOwners"), "n3");
 }

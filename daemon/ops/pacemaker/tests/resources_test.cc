@@ -45,7 +45,7 @@ TEST(Resources, RestartPolicy) {
   EXPECT_EQ(result.resource("a", "RestartPeriod"), "600000");
   EXPECT_EQ(result.group("a", "Priority"), "3000");
   EXPECT_EQ(result.resource("b", "RestartAction"), "0");
-  EXPECT_THAT(result.unaccepted, ElementsAre("c", "d"));
+  EXPECT_THAT(result.unaccepted, ElementsAre("b", "c", "d"));
 }
 
 TEST(Resources, ReadsTheSpellingsOfSchema1) {
@@ -55,7 +55,7 @@ TEST(Resources, ReadsTheSpellingsOfSchema1) {
                             properties("default_resource_stickiness=100 default-action-timeout=33s")));
   EXPECT_EQ(result.resource("a", "Parameters"), "state=/run/a");
   EXPECT_EQ(result.resource("a", "StopTimeout"), "33000");
-  EXPECT_THAT(result.item("a"), HasSubstr("holdfast resource offline a"));
+  EXPECT_THAT(result.item("a"), HasSubstr("holdfast group online a"));
   EXPECT_EQ(result.group("a", "AutoFailbackType"), "");
   EXPECT_EQ(result.group("b", "Dependencies"), "a");
   EXPECT_THAT(result.unaccepted, ElementsAre("ms", "c"));
@@ -89,7 +89,7 @@ TEST(Resources, RefusalsAreOneSentence) {
               primitive("dlm", "ocf:pacemaker:controld") + wrap("bundle", "bundle", "<podman image='x'/>") +
               primitive("remote", "ocf:pacemaker:remote") +
               primitive("guest", "VirtualDomain", "", meta("remote-node=g")) +
-              primitive("timer", "systemd:backup.timer") + primitive("job", "upstart:job") + dummies("a"),
+              primitive("socket", "systemd:backup.socket") + primitive("job", "upstart:job") + dummies("a"),
           order("o", "bundle", "a")));
   for (const auto& [id, word] : std::map<std::string, std::string>{{"promotable", "promotable"},
                                                                    {"drbd", "DRBD"},
@@ -99,7 +99,7 @@ TEST(Resources, RefusalsAreOneSentence) {
                                                                    {"bundle", "bundles"},
                                                                    {"remote", "remote nodes"},
                                                                    {"guest", "guest nodes"},
-                                                                   {"timer", "service"},
+                                                                   {"socket", "service"},
                                                                    {"job", "upstart"}}) {
     EXPECT_EQ(result.outcome(id), "refused lossy") << id;
     EXPECT_THAT(result.item(id), ::testing::AllOf(HasSubstr(word), Not(HasSubstr(". "))));

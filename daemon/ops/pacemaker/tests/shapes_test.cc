@@ -49,10 +49,10 @@ TEST(Shapes, SapStackHasItsVolumesOnTheMirror) {
   EXPECT_EQ(result.resource("files", "Dependencies"), "volumes,address");
 }
 
-TEST(Shapes, PostgresqlLosesOnlyStorageMon) {
+TEST(Shapes, PostgresqlLosesNothing) {
   const auto result = shape("postgresql", {{"files", {"naa.1"}}});
-  EXPECT_THAT(result.unaccepted, ElementsAre("disk-check", "colocation-pg-disk-check-clone-INFINITY",
-                                             "order-disk-check-clone-pg-mandatory"));
+  EXPECT_THAT(result.unaccepted, IsEmpty());
+  EXPECT_EQ(result.outcome("disk-check"), "dropped");
   EXPECT_EQ(result.resource("address", "ProbeHosts"), "192.0.2.1");
   EXPECT_EQ(result.resource("files", "Device"), "/dev/disk/by-id/wwn-0x1-part2");
   EXPECT_EQ(result.resource("server", "RestartThreshold"), "0");
@@ -61,9 +61,9 @@ TEST(Shapes, PostgresqlLosesOnlyStorageMon) {
   EXPECT_THAT(result.cluster("FenceOptions"), Not(HasSubstr("plug")));
 }
 
-TEST(Shapes, SapCentralServicesLoseOnlyErs) {
+TEST(Shapes, SapCentralServicesLoseNothing) {
   const auto result = shape("sap_central_services", {{"ascs-files", {"naa.1"}}, {"ers-files", {"naa.2"}}});
-  EXPECT_THAT(result.unaccepted, ElementsAre("ers-instance"));
+  EXPECT_THAT(result.unaccepted, IsEmpty());
   EXPECT_EQ(result.group("ers", "PreferApartFrom"), "ascs");
   EXPECT_EQ(result.outcome("sbd"), "dropped");
 }
@@ -79,7 +79,7 @@ TEST(Shapes, ZfsAndLustreAreLossy) {
 
 TEST(Shapes, Relations) {
   const auto result = shape("relations", {});
-  EXPECT_THAT(result.unaccepted, IsEmpty());
+  EXPECT_THAT(result.unaccepted, ElementsAre("db-helper")) << "its failure also stops app and report";
   EXPECT_THAT(result.groups, ElementsAre("db", "app", "report", "test", "cache"));
   EXPECT_EQ(result.resource("db-helper", "Dependencies"), "db");
   EXPECT_EQ(result.group("app", "Requires"), "cache,db");
