@@ -57,7 +57,7 @@ Result<std::string> read_text(const std::string& path, size_t bytes_max) {
   return text_of(std::move(bytes), path);
 }
 
-Result<std::string> read_text(std::istream& in, const std::string& name, size_t bytes_max) {
+Result<std::string> read_bytes(std::istream& in, const std::string& name, size_t bytes_max) {
   std::string bytes;
   char part[read_part_bytes];
   while (const auto size = static_cast<size_t>(in.read(part, sizeof part).gcount())) {
@@ -65,6 +65,11 @@ Result<std::string> read_text(std::istream& in, const std::string& name, size_t 
     bytes.append(part, size);
   }
   if (in.bad()) return cannot_read(name, errno);
+  return bytes;
+}
+
+Result<std::string> read_text(std::istream& in, const std::string& name, size_t bytes_max) {
+  HOLDFAST_TRY(std::string bytes, read_bytes(in, name, bytes_max));
   return text_of(std::move(bytes), name);
 }
 

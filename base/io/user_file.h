@@ -23,10 +23,11 @@ using HeadCheck = std::function<Status(std::string_view head)>;
 // Returns the file unchanged. Errors include the path: not_found, permission, io, and invalid_argument for a
 // file that is larger than `bytes_max`.
 Result<std::string> read_bytes(const std::string& path, size_t bytes_max, const HeadCheck& check_head = {});
+// Reads `in` to its end. `name` appears in errors.
+Result<std::string> read_bytes(std::istream& in, const std::string& name, size_t bytes_max);
 
 // Like read_bytes(), followed by text_of().
 Result<std::string> read_text(const std::string& path, size_t bytes_max = small_file_bytes_max);
-// Reads `in` to its end. `name` appears in errors.
 Result<std::string> read_text(std::istream& in, const std::string& name, size_t bytes_max);
 
 }  // namespace holdfast

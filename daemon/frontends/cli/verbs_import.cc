@@ -21,7 +21,8 @@ void add_import_verbs(CLI::App* root, Registry& registry) {
     return one_each_time(verb->add_option(name, into, help))->option_text(text);
   };
   verb->add_option("FILE", options->file,
-                   "The output of 'cibadmin --query', or - for standard input. Default: -");
+                   "The output of 'cibadmin --query', a compressed CIB, an archive from pcs or crm_report, "
+                   "or - for standard input. Default: -");
   verb->add_option("-o,--output", options->output, "Write this file, with mode 0600")->capture_default_str();
   list("--group", options->import.groups, "NAME", "Import only this group, or the group of this resource")
       ->delimiter(',');

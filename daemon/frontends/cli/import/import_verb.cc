@@ -12,8 +12,9 @@
 #include "frontends/cli/import/host_storage.h"
 #include "model/configuration/gap.h"
 #include "ops/pacemaker/cib/values.h"
+#include "ops/pacemaker/cib/xml.h"
 #include "ops/session/output.h"
-#include "ops/session/read.h"
+#include "storage/files/unpack.h"
 
 namespace holdfast::cli {
 namespace {
@@ -36,6 +37,31 @@ Result<pacemaker::ImportOptions> with_supplied_disks(const PacemakerOptions& opt
   return result;
 }
 
+// An archive from crm_report has a CIB for each node. As in Pacemaker, the highest version wins.
+Result<UnpackedFile> read_cib(Context& context, const std::string& file, const std::string& source) {
+  HOLDFAST_TRY(std::string bytes, file == "-" ? read_bytes(context.in, source, document_bytes_max)
+                                              : read_bytes(file, document_bytes_max));
+  auto found = unpack(std::move(bytes), "cib.xml", document_bytes_max);
+  if (!found) return fail("Cannot read " + source, found.error());
+  std::map<std::vector<uint64_t>, UnpackedFile> versions;
+  for (UnpackedFile& cib : *found) {
+    cib.path = in_one_line(to_utf8(cib.path));
+    const std::string name = cib.path.empty() ? source : fmt::format("{}({})", source, cib.path);
+    HOLDFAST_TRY(cib.content, text_of(std::move(cib.content), name));
+    if (found->size() == 1) return std::move(cib);
+    HOLDFAST_TRY(const auto root, pacemaker::parse_xml(cib.content, name));
+    const auto counter = [&](const char* attribute) {
+      return to_number<uint64_t>(root.get(attribute)).value_or(0);
+    };
+    versions.try_emplace({counter("admin_epoch"), counter("epoch"), counter("num_updates")}, std::move(cib));
+  }
+  if (versions.empty())
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot read {}: the archive has no file cib.xml", source), 0,
+                "Save the CIB with: cibadmin --query >cib.xml");
+  return std::move(versions.rbegin()->second);
+}
+
 Json import_json(const pacemaker::Import& result, const std::string& written) {
   Json items = Json::array();
   for (const auto& item : result.items)
@@ -48,7 +74,7 @@ Json import_json(const pacemaker::Import& result, const std::string& written) {
   return {{"done", !written.empty()},        {"file", to_utf8(written)},
           {"groups", result.groups},         {"items", items},
           {"unaccepted", result.unaccepted}, {"gaps", result.gaps},
-          {"warnings", result.warnings}};
+          {"warnings", result.warnings},     {"general_differences", result.general_differences}};
 }
 
 void print_import(std::ostream& out, const pacemaker::Import& result, const std::string& written) {
@@ -60,6 +86,9 @@ void print_import(std::ostream& out, const pacemaker::Import& result, const std:
                        item.lossy ? loss : "");
     for (const auto& reason : item.reasons) out << "           " << in_one_line(reason) << "\n";
   }
+  if (!result.general_differences.empty())
+    out << "\nThese differences apply to every import, and are not losses:\n";
+  for (const auto& difference : result.general_differences) out << "  - " << difference << "\n";
   std::string summary;
   for (const auto& [outcome, count] : counts)
     append_item(summary, ", ", fmt::format("{} {}", count, to_string(outcome)));
@@ -68,7 +97,8 @@ void print_import(std::ostream& out, const pacemaker::Import& result, const std:
   if (!result.gaps.empty())
     out << fmt::format(
         "These values are marked {}, and apply refuses the file until you replace them: {}\n"
-        "To find the disks, import on the node that runs the group, or add: --disk ID=DISK\n",
+        "The comments in the file explain them. To find disks, import on the node that runs the group, or "
+        "add: --disk ID=DISK\n",
         core::gap_mark, join(result.gaps));
   if (!written.empty())
     out << in_one_line(fmt::format("Wrote {0}. Check it with: holdfast apply --merge --dry-run {0}",
@@ -112,12 +142,16 @@ int import_pacemaker(Context& context, const PacemakerOptions& options) {
         {ErrorCode::invalid_argument, 0, "Cannot write to standard output: the file may contain passwords",
          "Name a file with --output"},
         exit_usage);
-  const auto xml = read_input(context, options.file, document_bytes_max);
-  if (!xml) return report(context, xml.error());
   const std::string source = options.file == "-" ? "standard input" : options.file;
+  const auto cib = read_cib(context, options.file, source);
+  if (!cib) return report(context, cib.error());
   HostStorage storage(context.environment);
-  const auto result = pacemaker::import_cib(*xml, source, *wanted, storage);
+  auto result = pacemaker::import_cib(cib->content, source, *wanted, storage);
   if (!result) return report(context, result.error());
+  if (!cib->path.empty())
+    result->warnings.push_back(fmt::format(
+        "The import uses {}, the newest CIB in the archive. The cluster may have changed since then.",
+        cib->path));
 
   Status status = check_losses(*result, source);
   if (status && !options.dry_run) status = write_import(options, result->file);
