@@ -1,10 +1,15 @@
 """`import pacemaker` and `apply --merge` on a real cluster, compared with Pacemaker's own scheduler and schemas."""
+import bz2
+import gzip
+import io
 import itertools
 import json
+import lzma
 import os
 import pathlib
 import re
 import subprocess
+import tarfile
 import tomllib
 import xml.etree.ElementTree as ET
 
@@ -12,6 +17,7 @@ import pytest
 from administration import create
 from cib_generator import NODES, SECRET, RandomCib
 from hfcluster import BUILD, Cluster, wait_for
+from import_failures import FAULTS, STORAGE, Scheduler, run_failures
 from unpacked import Unpacked
 
 pytestmark = pytest.mark.long
@@ -21,11 +27,17 @@ SHAPES_DIRECTORY = pathlib.Path(__file__).resolve().parents[2] / "daemon/ops/pac
 SHAPES = {
     "apache": (["volumes=naa.51"], []), "nfs": (["volumes=naa.51"], []), "oracle": (["volumes=naa.51,naa.52"], []),
     "samba": (["files=naa.51"], []), "mariadb": (["files=naa.51"], []), "sql_server": (["files=naa.51"], []),
-    "db2": ([], []), "sap_database": (["files=naa.51"], []), "sap_stack": (["array=naa.51,naa.52"], []), "relations": ([], []),
-    "postgresql": (["files=naa.51"], ["disk-check"]),
-    "sap_central_services": (["ascs-files=naa.51", "ers-files=naa.52"], ["ers-instance"]),
+    "db2": ([], []), "sap_database": (["files=naa.51"], []), "sap_stack": (["array=naa.51,naa.52"], []), "relations": ([], ["db-helper"]),
+    "postgresql": (["files=naa.51"], []),
+    "sap_central_services": (["ascs-files=naa.51", "ers-files=naa.52"], []),
     "zfs": (["pool=naa.51"], ["pool"]),
     "lustre": (["mgt=naa.51", "mdt=naa.52", "ost=naa.53"], ["mgt", "mdt", "ost"]),
+}
+RECIPES = sorted(SHAPES_DIRECTORY.with_name("recipes").glob("*.xml"))
+#: For each CIB, the resources whose failure has another result than in Pacemaker, with the id that reports the loss.
+REPORTED_FAILURES = {
+    "shapes/relations": {"db-helper": "db-helper"},
+    "recipes/nfs_active_active": {"fs1": "order-disk1-nfs-clone-mandatory", "fs2": "order-disk2-nfs-clone-mandatory", "root": "nfs-clone"},
 }
 
 
@@ -60,26 +72,16 @@ def import_with_losses(xml, output, *options):
     return report
 
 
+def fill_gaps(file):
+    numbers = itertools.count()
+    text = re.sub(r'(?m)^(Dependencies = .*?)(, )?"<FILL IN>"', r"\1", file.read_text())
+    file.write_text(re.sub("<FILL IN>", lambda _: f"naa.6{next(numbers)}", text))
+
+
 def simulate(pacemaker, folder, xml, failed):
     """Returns the nodes of each running primitive, after Pacemaker has started everything and the nodes in `failed` have left."""
-    cib = ET.fromstring(xml)
-    options = ET.SubElement(cib.find(".//crm_config"), "cluster_property_set", id="simulation")
-    ET.SubElement(options, "nvpair", id="no-fencing", name="stonith-enabled", value="false")
-    for node in cib.iter("node"):
-        attributes = ET.SubElement(node, "instance_attributes", id=f"attributes-{node.get('id')}")
-        ET.SubElement(attributes, "nvpair", id=f"ping-{node.get('id')}", name="ping-status", value="1")
-    state = folder / "state.xml"
-    state.write_bytes(ET.tostring(cib))
-    for events in [f"--node-up={node}" for node in NODES], [f"--node-down={node}" for node in failed]:
-        subprocess.run([pacemaker.program("crm_simulate"), "--xml-file", state, "--simulate", "--quorum=true", "--save-output", state, *events],
-                       env=pacemaker.environment | {"CIB_shadow_dir": str(folder)}, check=True, capture_output=True)
-    status = subprocess.run([pacemaker.program("crm_mon"), "--output-as=xml"], env=pacemaker.environment | {"CIB_file": str(state)},
-                            check=True, capture_output=True).stdout
-    running = {}
-    for resource in ET.fromstring(status).iter("resource"):
-        for node in resource.iter("node"):
-            running.setdefault(resource.get("id").partition(":")[0], set()).add(node.get("name"))
-    return running
+    scheduler = Scheduler(pacemaker, folder, xml)
+    return scheduler.run(scheduler.started, [f"--node-down={node}" for node in failed])
 
 
 def forecast(node, configuration, failed):
@@ -157,6 +159,121 @@ def test_a_shape_is_accepted_and_placed_as_in_pacemaker(cluster, pacemaker, tmp_
         delete_all_groups(node, tmp_path)
 
 
+def name_of(path):
+    return f"{path.parent.name}/{path.stem}"
+
+
+@pytest.mark.parametrize("path", sorted(SHAPES_DIRECTORY.glob("*.xml")) + RECIPES, ids=name_of)
+def test_a_failure_ends_as_in_pacemaker_or_is_reported(pacemaker, tmp_path, path, record_property):
+    xml, output = path.read_text(), tmp_path / "imported.toml"
+    report = import_with_losses(xml, output)
+    configuration, scheduler = tomllib.loads(output.read_text()), Scheduler(pacemaker, tmp_path, xml)
+    resources = configuration["resources"]
+    compared = sorted(set(resources) & set(scheduler.running))
+    if not compared:  # crm_simulate runs no agent, so it promotes no clone.
+        assert "promotable" in xml and report["unaccepted"]
+        return
+    cases = list(itertools.product(compared, FAULTS))
+    with Cluster(len(scheduler.nodes), control_groups=True) as own:
+        results = run_failures(own.nodes[0], tmp_path, configuration, cases)
+    differences = {}
+    for (failed, fault), ours in zip(cases, results):
+        theirs = scheduler.after(failed, fault)
+        assert fault != "start everywhere" or theirs[failed] == ours[failed] == 0
+        if fault == "start everywhere" and resources[failed]["Type"] in STORAGE:  # a general difference
+            for name, resource in resources.items():
+                is_no_service = resource["Type"] in (*STORAGE, "ip-address") or resource.get("Agent") == "ocf:heartbeat:azure-lb"
+                if is_no_service and resource["Group"] == resources[failed]["Group"]:
+                    theirs[name] = 0
+        if fault == "start here" and "PreferApartFrom" in configuration["groups"][resources[failed]["Group"]]:  # a general difference
+            theirs |= {name: 1 for name in compared if resources[name]["Group"] == resources[failed]["Group"]}
+        for name in compared:
+            if ours[name] != theirs[name]:
+                differences.setdefault(failed, []).append(f"{fault}: {name} runs {ours[name]} times, and {theirs[name]} times in Pacemaker")
+    reported = REPORTED_FAILURES.get(name_of(path), {})
+    assert set(differences) == set(reported) and set(reported.values()) <= set(report["unaccepted"]), f"{differences} {report['unaccepted']}"
+    record_property("failures compared", len(cases))
+
+
+def test_the_recipes_that_need_no_accept(cluster, tmp_path):
+    lossless = set()
+    for path in RECIPES:
+        output = tmp_path / f"{path.stem}.toml"
+        if not import_with_losses(path.read_text(), output)["unaccepted"]:
+            lossless.add(path.stem)
+        fill_gaps(output)
+        cluster.nodes[0].cli("apply", "--merge", "--dry-run", str(output))
+    assert lossless == {"rhel_apache", "rhel_nfs", "samba", "mariadb", "nfs_clvmd", "sql_iscsi", "sql_nfs", "oracle", "postgresql_japan", "db2", "lamp",
+                        "sap_db", "sap_stack", "sap_ensa2", "sap_simple_mount"}
+
+
+@pytest.mark.parametrize("recipe", ["from_scratch", "suse_nfs_drbd", "samba_ctdb", "suse_samba", "suse_machines"])
+def test_apply_refuses_a_service_without_its_storage(cluster, tmp_path, recipe):
+    import_with_losses(RECIPES[0].with_stem(recipe).read_text(), tmp_path / "imported.toml")
+    refused = cluster.nodes[0].cli("apply", "--merge", "--dry-run", str(tmp_path / "imported.toml"), check=False)
+    assert refused.returncode == 1 and "Dependencies" in refused.stderr and "<FILL IN>" in refused.stderr
+
+
+def dummy_cib(folder, members, epoch=1):
+    """Returns a CIB with the group "shop". `members` has the meta-attributes of each resource, which creates a file of its name."""
+    def pairs(kind, values):
+        return f"<{kind}>" + "".join(f"<nvpair name='{name}' value='{value}'/>" for name, value in values.items()) + f"</{kind}>"
+
+    return f"<cib epoch='{epoch}'><configuration><resources><group id='shop'>" + "".join(
+        f"<primitive id='{name}' class='ocf' provider='heartbeat' type='Dummy'>{pairs('instance_attributes', {'state': folder / name})}"
+        f"{pairs('meta_attributes', meta)}<operations><op name='monitor' interval='1'/></operations></primitive>"
+        for name, meta in members.items()) + "</group></resources></configuration></cib>"
+
+
+def test_a_disabled_member_stays_stopped_and_failures_expire(cluster, tmp_path):
+    node, output = cluster.nodes[0], tmp_path / "imported.toml"
+    xml = dummy_cib(tmp_path, {"db": {"migration-threshold": 1, "failure-timeout": 2}, "job": {"target-role": "Stopped"}, "last": {}})
+    assert not import_with_losses(xml, output)["unaccepted"]
+    try:
+        node.cli("apply", "--merge", "--yes", str(output))
+        node.cli("group", "online", "shop")
+        for _ in range(len(NODES) + 1):
+            (tmp_path / "db").unlink()
+            wait_for("the service runs again", lambda: (tmp_path / "db").exists() and cluster.group_online("shop", node), 20)
+        assert not (tmp_path / "job").exists() and not (tmp_path / "last").exists()
+        node.cli("group", "online", "job")
+        assert (tmp_path / "last").exists() and cluster.owner_of("job", node) == cluster.owner_of("shop", node)
+    finally:
+        delete_all_groups(node, tmp_path)
+
+
+def tar(members):
+    """A member whose content is a string is a symbolic link."""
+    data = io.BytesIO()
+    with tarfile.open(fileobj=data, mode="w") as archive:
+        for name, content in members.items():
+            entry = tarfile.TarInfo(name)
+            if isinstance(content, str):
+                entry.type, entry.linkname, content = tarfile.SYMTYPE, content, b""
+            entry.size = len(content)
+            archive.addfile(entry, io.BytesIO(content))
+    return data.getvalue()
+
+
+def test_archives_are_read_in_memory(tmp_path):
+    def read(data, file="input"):
+        (tmp_path / "input").write_bytes(data)
+        done = subprocess.run([BUILD / "bin/holdfast", "import", "pacemaker", "--dry-run", file], input=data, cwd=tmp_path, capture_output=True, timeout=60)
+        assert os.listdir(tmp_path) == ["input"]
+        return done.returncode, (done.stdout + done.stderr).decode()
+
+    old, new = (dummy_cib(tmp_path, {name: {}}, epoch).encode() for name, epoch in (("old", 9), ("new", 10)))
+    backup = tar({"version.txt": b"1", "corosync_authkey": b"SECRET", "cib.xml": new})
+    report = tar({"r/cib.xml": "n1/cib.xml", "r/n1/cib.xml": old, "r/n2/cib.xml": new, "r/n3/cib.xml": old})
+    for data, compress, file in itertools.product((new, backup, report), (bytes, bz2.compress, gzip.compress, lzma.compress), ("input", "-")):
+        code, text = read(compress(data), file)
+        assert code == 0 and "resource new" in text and "SECRET" not in text and text.count("not losses") == 1, text
+    for data, fact in ((tar({"other.xml": new}), "cib.xml"), (bz2.compress(backup)[:-20], "damaged"), (report[:1200], "damaged"),
+                       (gzip.compress(tar({"log": bytes(65 << 20), "cib.xml": new}), 1), "64 MiB"), (b"", "input")):
+        code, text = read(data)
+        assert code == 1 and fact in text, text
+
+
 def test_any_valid_cib_is_reported_in_full_and_accepted(cluster, pacemaker, tmp_path):
     first = int(os.environ.get("HOLDFAST_SEED", "0"))
     for seed in range(first, first + 180):
@@ -170,8 +287,7 @@ def test_any_valid_cib_is_reported_in_full_and_accepted(cluster, pacemaker, tmp_
 
         report = import_with_losses(cib.text(), output)
         assert set(cib.ids) <= {item["id"] for item in report["items"] if item["reasons"]}, seed
-        numbers = itertools.count()
-        output.write_text(re.sub("<FILL IN>", lambda _: f"naa.6{next(numbers)}", output.read_text()))
+        fill_gaps(output)
         checked = cluster.nodes[0].cli("apply", "--merge", "--dry-run", str(output), check=False)
         assert checked.returncode == 0, (seed, checked.stderr)
         assert SECRET not in checked.stdout + checked.stderr, seed
