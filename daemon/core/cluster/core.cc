@@ -555,6 +555,9 @@ bool Core::awaits_shutdown_mark() const {
     return false;
   for (const NodeId id : members())
     if (!tree().get(node_path(id), node::Stopping)) return false;
+  for (const auto& [id, peer] : membership_.peers())  // The cluster may have started again.
+    if (peer.phase == Phase::member && !peer.stopping && peer.epoch > membership_.view().epoch.value)
+      return false;
   const auto is_local = [&](const std::string& device) {
     return node_of_witness(device) == config_.node_name;
   };
@@ -576,7 +579,13 @@ void Core::continue_leaving() {
   }
   if (leaving->quorum != Quorum::resigned && !late) return;
   if (membership_.phase() != Phase::leaving) membership_.leave(leaving->reason, now_);
-  if (leaving->was_asked && !leaving->hands_over && !late && awaits_shutdown_mark()) return;
+  if (leaving->was_asked && !leaving->hands_over && !late && awaits_shutdown_mark()) {
+    // The last member may need minutes to stop its groups. Its own time limit ends this wait.
+    for (const auto& [id, peer] : membership_.peers())
+      if (peer.stopping && !peer.going)
+        leaving->deadline = std::max(leaving->deadline, peer.last_heard + leave_max);
+    return;
+  }
   if (ended) membership_.resources_ended(now_);
   out_.incarnation_ended = IncarnationEnded{leaving->reason, leaving->was_asked, leaving->wants_reset,
                                             membership_.stood_still(), leaving->hands_over};

@@ -59,9 +59,11 @@ void WitnessChange::write_set(disk::WitnessSet set) const {
 bool WitnessChange::mark_lost_witnesses() const {
   const disk::WitnessSet& present = pool().newest().witnesses();
   for (int i = 0; i < present.current_size(); ++i) {
-    if (present.current(i).lost() || !pool().has_gone_back(present.current(i).id())) continue;
+    if (present.current(i).lost() || !parts_.membership.has_gone_back(present.current(i).id())) continue;
     disk::WitnessSet set = present;
     set.mutable_current(i)->set_lost(true);
+    // Only the other witnesses can accept the mark.
+    if (!pool().majority_of(set, std::mem_fn(&Witness::is_writable))) continue;
     write_set(std::move(set));
     return true;
   }

@@ -3,8 +3,27 @@
 #include "base/crc32c.h"
 
 namespace holdfast::core {
+namespace {
 
 using LogState = WitnessLog::State;
+
+// Removes the pending updates after the last update that `logged` shares with them, and returns them.
+disk::LogBatch take_missing_updates(const std::vector<wire::Update>& logged, disk::Checkpoint* state) {
+  auto& pending = *state->mutable_pending();
+  int shared = 0;
+  for (const auto& update : logged) {
+    if (update.sequence() <= state->sequence()) continue;
+    const auto index = static_cast<int>(update.sequence() - state->sequence() - 1);
+    if (index < pending.size() && pending[index].epoch() == update.epoch()) shared = index + 1;
+  }
+  disk::LogBatch missing;
+  missing.set_epoch_start(true);
+  missing.mutable_updates()->Add(pending.begin() + shared, pending.end());
+  pending.DeleteSubrange(shared, pending.size() - shared);
+  return missing;
+}
+
+}  // namespace
 
 template <typename Predicate>
 bool MajorityLog::majority(const Predicate& counts) const {
@@ -119,24 +138,31 @@ void MajorityLog::catch_up(WitnessLog& log) {
     add_files_after(has.second);
     return log.add(WitnessLog::Record{*since_adopted_}, serial_);
   }
+  if (is_whole) committed_ = std::max(committed_, std::min(log.found().committed, last_.second));
   WitnessLog::Checkpoint checkpoint = source_.logged_state(committed_);
   disk::Checkpoint& state = checkpoint.state;
-  const bool fits =
-      state.ByteSizeLong() + checkpoint.tree->size() + 2 * block_bytes <= superblock_.checkpoint_size_bytes();
-  if (!fits && (!is_whole || has.second > state.sequence()))
-    return log.witness().on_failure("the witness can catch up only after the pending updates have committed");
-  add_files_after(is_whole ? log.found().committed : 0);
-  if (fits) {
+  const auto fits_slot = [&] {
+    return state.ByteSizeLong() + checkpoint.tree->size() + 2 * block_bytes <=
+           superblock_.checkpoint_size_bytes();
+  };
+  const uint64_t has_files = is_whole ? log.found().committed : 0;
+  if (fits_slot()) {
+    add_files_after(has_files);
     checkpoint.restart = RecordId{last_.first, last_.second, 0};
     return log.add(std::move(checkpoint), serial_);
   }
-  // The witness must not show the new epoch before it has the pending updates.
-  disk::LogBatch pending;
-  pending.set_epoch_start(true);
-  pending.mutable_updates()->Swap(state.mutable_pending());
-  checkpoint.restart = RecordId{std::max(has.first, state.last_epoch()), state.sequence(), 0};
-  log.add(std::move(checkpoint));
-  log.add(WitnessLog::Record{pending}, serial_);
+  // The witness keeps the pending updates that it may have acknowledged, and gets the others as a record.
+  const disk::LogBatch missing = take_missing_updates(log.found().updates, &state);
+  const uint64_t shared = state.sequence() + static_cast<uint64_t>(state.pending_size());
+  const bool can_append =
+      !state.pending().empty() && shared == has.second && log.log().fits(missing.ByteSizeLong(), 1);
+  if (!is_whole || (!can_append && !fits_slot()))
+    return log.witness().on_failure("the witness can catch up only after the pending updates have committed");
+  add_files_after(has_files);
+  // Only that record may show the new epoch.
+  checkpoint.restart = RecordId{std::max(has.first, state.last_epoch()), shared, 0};
+  if (!can_append) log.add(std::move(checkpoint));
+  log.add(WitnessLog::Record{missing}, serial_);
 }
 
 void MajorityLog::write_file(uint64_t offset_bytes, std::string content, Done done) {

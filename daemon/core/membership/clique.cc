@@ -60,4 +60,17 @@ NodeSet largest_connected_set(NodeSet candidates, const Links& heard, NodeSet re
   return search.best;
 }
 
+NodeSet largest_reaching_set(NodeSet nodes, const Links& links, NodeSet reaching, NodeId owner) {
+  NodeSet best;
+  for (const NodeId id : nodes& reaching) {
+    NodeSet neighbours = NodeSet::of(id);
+    for (const NodeId other : nodes& links[id.value - 1])
+      if (links[other.value - 1].contains(id)) neighbours.add(other);
+    if (const NodeSet set = largest_connected_set(neighbours, links, reaching, owner);
+        set.size() > best.size())
+      best = set;
+  }
+  return best;
+}
+
 }  // namespace holdfast::core

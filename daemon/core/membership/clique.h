@@ -15,4 +15,7 @@ using Links = std::array<NodeSet, nodes_max>;
 // it returns the best fully connected set so far.
 NodeSet largest_connected_set(NodeSet candidates, const Links& links, NodeSet reaching, NodeId owner);
 
+// The same among the sets that have a node of `reaching`. Returns an empty set if there is none.
+NodeSet largest_reaching_set(NodeSet nodes, const Links& links, NodeSet reaching, NodeId owner);
+
 }  // namespace holdfast::core

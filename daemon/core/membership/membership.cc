@@ -7,6 +7,14 @@
 #include "model/properties/bounds.h"
 
 namespace holdfast::core {
+namespace {
+
+// A heartbeat lists a witness that has returned with older data under this id, which no witness has.
+uint64_t gone_back(uint64_t witness_id) {
+  return ~witness_id;
+}
+
+}  // namespace
 
 std::string MembershipEvents::node_names(NodeSet nodes) const {
   std::string out;
@@ -359,7 +367,8 @@ wire::Heartbeat Membership::make_heartbeat(Instant now) const {
   if (auto& o = quorum_.observation()) hb.set_disk_epoch(o->head.superblock.epoch());
   hb.set_disk_ballot(quorum_.witnesses().newest().ballot());
   for (const Witness& witness : quorum_.witnesses().slots())
-    if (witness.answers && witness.id != 0) hb.add_witnesses(witness.id);
+    if (witness.answers && witness.id != 0)
+      hb.add_witnesses(quorum_.witnesses().has_gone_back(witness.id) ? gone_back(witness.id) : witness.id);
   NodeSet heard = NodeSet::of(self_);
   for (const auto& [id, peer] : peers_)
     if (heard_recently(id, now) && peer.phase != Phase::leaving) heard.add(id);
@@ -608,6 +617,13 @@ bool Membership::reaches_witness(NodeId member, uint64_t id) const {
     return own != nullptr && own->answers;
   const auto peer = peers_.find(member);
   return peer != peers_.end() && is_in(id, peer->second.witnesses);
+}
+
+bool Membership::has_gone_back(uint64_t witness_id) const {
+  return quorum_.witnesses().has_gone_back(witness_id) || std::ranges::any_of(peers_, [&](const auto& peer) {
+           return view_.contains(peer.first, peer.second.incarnation) &&
+                  is_in(gone_back(witness_id), peer.second.witnesses);
+         });
 }
 
 bool Membership::moves_quorum() const {

@@ -134,6 +134,8 @@ class Membership {
   void move_quorum(NodeId to, Instant now);
   bool reaches_lun(NodeId member) const;  // From its last heartbeat.
   bool reaches_witness(NodeId member, uint64_t id) const;
+  // True if any member has seen the witness return with older data.
+  bool has_gone_back(uint64_t witness_id) const;
   // Announces that this node is leaving. `resources_ended` may follow later.
   void leave(const std::string& reason, Instant now);
   void resources_ended(Instant now);

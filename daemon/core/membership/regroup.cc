@@ -218,6 +218,9 @@ void Membership::close_and_nominate(Instant now) {
     if (!regroup_->joiners.count(id)) members.add(id);
   // Pruning: a joining node never displaces a member, and is added only if all remaining nodes hear it.
   NodeSet stay = largest_connected_set(members, links, reaching(), view_.owner);
+  // Witnesses share the cluster networks, so one fault can cut the largest set off from their majority.
+  if (quorum_.has_witnesses() && (stay & reaching()).empty() && !(members & reaching()).empty())
+    stay = largest_reaching_set(members, links, reaching(), view_.owner);
   NodeSet set = stay;
   note_reluctant(now);
   for (NodeId id : closure - members - regroup_->reluctant) {

@@ -36,7 +36,9 @@ struct Devices : std::map<char, sim::ImmediateLun> {
       lun.write(checkpoint_offset_bytes, encode_checkpoint(first_checkpoint({}, 1)));
     }
   }
-  disk::Superblock superblock(char name) const { return decode_superblocks(at(name).read(0, head_bytes)).superblock; }
+  disk::Superblock superblock(char name) const {
+    return decode_superblocks(at(name).read(0, head_bytes)).superblock;
+  }
 };
 
 struct Owner final : LogSource {
@@ -164,7 +166,8 @@ TEST(Majority, EachWinnerDescendsFromTheEarlierWinners) {
     for (int turn = 0; turn < 200; ++turn) {
       auto& owner = owners[random() % 3];
       if (!owner || random() % 30 == 0) owner.emplace(devices, ++last_id);
-      if (const auto last = owner->pool.newest(); last.has_witnesses() && !owner->is_arbitrating && random() % 2 == 0) {
+      if (const auto last = owner->pool.newest();
+          last.has_witnesses() && !owner->is_arbitrating && random() % 2 == 0) {
         owner->arbitrate();
         parents[{owner->epoch, owner->id}] = {last.epoch(), last.holder()};
       }
@@ -300,6 +303,22 @@ TEST(MajorityLog, ACrashAtAnyStepOfCatchingUpLosesNothing) {
       third.recover("ac");
       ASSERT_EQ(third.pending.size(), 1U) << bytes << " bytes, " << steps << " steps";
     }
+}
+
+TEST(MajorityLog, AWitnessWithAPartOfLargePendingUpdatesCatchesUp) {
+  Devices devices;
+  Owner first(devices, 2), second(devices, 3);
+  first.recover("ab");
+  first.append();
+  for (const char* reachable : {"ab", "a"}) {
+    first.append(std::string(20 * block_bytes, 'x'));
+    first.run(reachable);
+  }
+  second.recover("ab");
+  second.append();
+  second.run("ab");
+  EXPECT_TRUE(second.log.idle());
+  EXPECT_EQ(second.log.last_sequence(), 2U);
 }
 
 TEST(MajorityLog, AWitnessGetsAMissedFileBeforeTheUpdateThatNamesIt) {
