@@ -93,6 +93,9 @@ Result<std::unique_ptr<scsi::Lun>> open_beside_service(const NodeConfig& config)
 
 Status overwrite_start(scsi::Lun& lun, const NodeConfig& config, uint64_t epoch, const std::string& bytes) {
   auto own = ReservationKey::make(cluster_tag(config.cluster_id), epoch + 1, config.node);
+  // An unfinished arbitration of this node may have left the same key in another session.
+  HOLDFAST_TRY(const auto before, lun.read_reservation(witness_timeout));
+  if (before.key == own) own = ReservationKey::make(own.tag(), epoch + 2, config.node);
   RETURN_IF_ERROR(lun.register_ignore(own, witness_timeout));
   auto take = [&]() -> Status {
     HOLDFAST_TRY(auto held, lun.read_reservation(witness_timeout));
