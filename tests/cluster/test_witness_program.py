@@ -156,8 +156,8 @@ def test_a_ca_replacement_waits_for_every_witness():
         (first, second), [witness] = c.nodes, c.outside
         first.cli("quorum", "set", "node:n1", "node:n2", witness.device, "--yes")
         old = c.folder / "old.toml"
-        shutil.copytree(first.folder / "etc/tls", c.folder / "tls")
-        old.write_text(first.config.read_text().replace(f"{first.folder}/etc/tls", f"{c.folder}/tls"))
+        shutil.copytree(first.folder / "etc/tls", c.folder / "etc/tls")
+        old.write_text(first.config.read_text().replace(str(first.folder), str(c.folder)))
         before = incarnations(first)
         witness.kill()
         local(first, "--wait", "0", "cluster", "authority", "--replace", "--yes")
@@ -165,7 +165,8 @@ def test_a_ca_replacement_waits_for_every_witness():
         witness.start()
         wait_for("the CA is replaced", lambda: not first.json("cluster", "authority")["replacing"], 120, every=1)
         verify = ("--config", str(old), "quorum", "verify", "--device", witness.device)
-        wait_for("the old CA is refused", lambda: "not issued" in first.cli(*verify, check=False).stderr, 30)
+        refusal = f"{witness.device}: the certificate was not issued"
+        wait_for("the old CA is refused", lambda: refusal in first.cli(*verify, check=False).stderr, 30)
         commits(first)
         assert incarnations(first) == before
         for node in c.nodes:
@@ -193,3 +194,18 @@ def test_two_luns_of_one_target_join_with_a_login_and_reach_a_new_node():
         first.power_loss()
         commits(second)
         assert "correct-horse" not in first.log.read_text() + second.log.read_text() + json.dumps(second.status())
+
+
+@pytest.mark.long
+def test_a_new_node_needs_no_removed_witness_and_a_stop_waits_for_no_frozen_witness():
+    with WitnessCluster(1, outside=5) as c:
+        [first] = c.nodes
+        first.cli("quorum", "set", *(witness.device for witness in c.outside), "--yes")
+        c.nodes.append(second := c.node_type(c, 2))
+        c.join(second)
+        assert "node:n1" not in second.config.read_text()
+        c.wait_members(c.nodes)
+        for witness in c.outside[:2]:
+            witness.freeze()
+        first.stop(timeout=7)
+        commits(second)

@@ -1,5 +1,6 @@
 #include "service/certificates/enrollment.h"
 
+#include "base/disk_identity.h"
 #include "base/error.h"
 #include "model/properties/fields.h"
 #include "model/state/nodes.h"
@@ -16,6 +17,21 @@ bool same_secret(const std::string& a, const std::string& b) {
   unsigned char difference = 0;
   for (size_t i = 0; i < a.size(); ++i) difference |= static_cast<unsigned char>(a[i] ^ b[i]);
   return difference == 0;
+}
+
+// `config` has the devices with which this incarnation started, so the database is newer.
+NodeConfig::Quorum present_quorum(NodeConfig config, const core::Tree& tree) {
+  auto& devices = config.quorum.witnesses = tree.get("cluster", core::cluster::Witnesses);
+  const std::string first =
+      devices.empty() ? tree.get("cluster", core::cluster::QuorumDevice) : devices.front();
+  const auto is_configured = [&](const std::string& device) {
+    return same_disk(device, config.quorum.device);
+  };
+  if (std::erase_if(devices, is_configured) != 0 || first.empty() || is_configured(first))
+    return config.quorum;
+  NodeConfig::Quorum quorum = quorum_on(config, first);
+  std::erase(quorum.witnesses = devices, first);
+  return quorum;
 }
 
 }  // namespace
@@ -59,6 +75,7 @@ Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tr
   NodeConfig config = own;
   config.node_name = ask.node_name;
   config.node = ask.node;
+  config.quorum = present_quorum(own, tree);
   config.peers.clear();
   for (auto& network : config.networks) {
     network.address = core::address_on(tree, ask.node, network.name);
