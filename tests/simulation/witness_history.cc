@@ -111,6 +111,7 @@ class WitnessAuthor {
       case 3:
         return random_.chance(50) ? shuffle_paths() : for_all("lun-mend witnesses");
       case 4:
+        if (random_.chance(30)) return add(fmt::format("slow-writes quorum {}", below(1200)));
         return add(fmt::format("freeze quorum {}", below(3000)));
       case 5:
         return add(fmt::format("restart-target quorum {}", !plan_.world.kind.persistent ? "forgotten"

@@ -73,7 +73,8 @@ bool World::act_on_witnesses(const std::string& line) {
   if (devices.empty()) devices = {"quorum"};
   for (const auto& device : devices) {
     std::istringstream arguments(device + rest);
-    if (name == "witnesses" || verb.ends_with("mend") || random_.chance(50)) act_on_disk(verb, arguments);
+    if (name == "witnesses" || verb == "lun-mend" || verb == "path-mend" || random_.chance(50))
+      act_on_disk(verb, arguments);
   }
   return true;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/witness_name.h"
 #include "model/lun/store.h"
 #include "model/state/disks.h"
 
@@ -75,7 +76,8 @@ Task<Result<disk::Superblock>> NewQuorumDevice::check_unused(const Tree& tree, c
   if (head.valid && is_later)
     co_return fail(ErrorCode::no_quorum,
                    "a newer membership of this cluster uses the LUN. Choose another LUN");
-  if (!head.valid && !is_blank)
+  // The file of a witness belongs to this cluster, even if its superblocks are damaged.
+  if (!head.valid && !is_blank && !is_file_witness(queue_.device()))
     co_return fail(
         ErrorCode::foreign,
         "the new LUN contains other data. If you no longer need it, write zeros over the first MiB");

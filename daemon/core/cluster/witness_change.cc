@@ -12,6 +12,7 @@ constexpr Duration witness_check_interval = Duration::milliseconds(100);
 constexpr Duration witness_failed_after = Duration::seconds(1);
 // A new witness gets this time to catch up, and the members get the shorter time to find it.
 constexpr Duration witness_copy_max = Duration::seconds(60), witness_search_max = Duration::seconds(10);
+constexpr int joins_max = 3;
 
 tl::unexpected<Error> unusable(const std::string& device, const Error& cause) {
   return fail(cause.code, fmt::format("witness {} is not usable: {}", device, cause.text()));
@@ -31,6 +32,8 @@ void WitnessChange::on_time(Instant now) {
   next_check_ = now + witness_check_interval;
   const Tree::Key& settings = parts_.host.database().key("cluster");
   const Devices wanted = settings.get(cluster::WantedWitnesses);
+  if (wanted.empty()) joins_ = 0;
+  if (wanted.empty() || is_running_) finishes_at_ = Instant::infinite();
   Devices named = settings.get(cluster::Witnesses);
   if (!named.empty()) pool().activate();
   named.insert(named.end(), wanted.begin(), wanted.end());
@@ -45,7 +48,17 @@ void WitnessChange::on_time(Instant now) {
   }
   if (mark_lost_witnesses()) return;
   if (wanted.empty() || is_running_) return publish(now);
-  if (is_reached(wanted)) return publish(now, wanted);
+  if (is_reached(wanted)) {
+    if (finishes_at_ == Instant::infinite() && joins_ == 0) parts_.log.repair();
+    // A witness that has just returned may turn out to be lost, and must then be formatted.
+    finishes_at_ = std::min(finishes_at_, now + Witness::pause_max + lun_open_max);
+    const auto is_current = [&](const disk::Witness& member) { return parts_.log.is_current(member.id()); };
+    const auto& members = pool().newest().witnesses().current();
+    if (now >= finishes_at_ || std::all_of(members.begin(), members.end(), is_current)) publish(now, wanted);
+    return;
+  }
+  if (joins_ >= joins_max)
+    return publish(now, wanted, "the new witnesses answer too slowly, or the membership keeps changing");
   is_running_ = true;
   parts_.successor.push([this, wanted, view = views_] { return job(wanted, view); });
 }
@@ -92,9 +105,7 @@ void WitnessChange::publish(Instant now, const Devices& finished, const std::str
       continue;
     }
     const Instant since = behind_since_.try_emplace(member.id(), now).first->second;
-    // A witness that has just replaced a lost witness on the same device does not inherit the failure.
-    const bool was_failed = is_in(member.device(), settings.get(cluster::FailedWitnesses)) &&
-                            (finished.empty() || !pool().problem_of(member).empty());
+    const bool was_failed = is_in(member.device(), settings.get(cluster::FailedWitnesses));
     if (pool().is_lost(member)) lost.push_back(member.device());
     if (pool().is_lost(member) || was_failed || now - since >= witness_failed_after)
       failed.push_back(member.device());
@@ -184,6 +195,7 @@ Task<Status> WitnessChange::prepare(const Devices& wanted, uint64_t view) {
   while (view == views_ && parts_.host.ready()) {
     const std::string why = why_not_ready(set);
     if (why.empty()) {
+      ++joins_;
       write_set(std::move(set));
       break;
     }
@@ -211,7 +223,12 @@ Task<Status> WitnessChange::inspect(std::string device, const disk::Superblock& 
   std::string other_name = is_same_quorum_lun(*found, own) ? parts_.host.quorum_device() : "";
   if (found->created_wall_ms() == own.created_wall_ms())
     other_name = pool().device_of(found->witness_id()).value_or(other_name);
-  if (!other_name.empty())
+  // A witness that has moved to a new address replaces itself.
+  const bool has_moved =
+      pool().is_active() && !parts_.log.is_current(found->witness_id()) &&
+      !is_in(other_name, parts_.host.database().get("cluster", cluster::WantedWitnesses)) &&
+      is_in(other_name, parts_.host.database().get("cluster", cluster::FailedWitnesses));
+  if (!other_name.empty() && !has_moved)
     co_return fail(ErrorCode::invalid_argument,
                    fmt::format("the device is {} under another name, or a copy of it", other_name), 0,
                    "Name each witness once, as 'holdfast quorum status' shows it");
@@ -248,7 +265,7 @@ std::string WitnessChange::why_not_ready(const disk::WitnessSet& set) const {
   for (const auto& member : set.next()) {
     const auto is_same = [&](const disk::Witness& other) { return other.id() == member.id(); };
     const bool is_new = std::none_of(set.current().begin(), set.current().end(), is_same);
-    if (!is_new && set.next_size() > 1) continue;
+    if (!is_new) continue;
     if (!is_current(member))
       return with_reason(fmt::format("witness {} is not up to date", member.device()),
                          pool().problem_of(member));
@@ -257,8 +274,17 @@ std::string WitnessChange::why_not_ready(const disk::WitnessSet& set) const {
         return fmt::format("node '{}' cannot reach witness {}", node_name(parts_.host.database(), node),
                            member.device());
   }
-  if (has_majority(set, is_current)) return {};
-  return with_reason("too few of the witnesses are up to date", pool().problems());
+  if (!has_majority(set, is_current))
+    return with_reason("too few of the witnesses are up to date", pool().problems());
+  for (const NodeId node : parts_.host.members()) {
+    const auto is_reached = [&](const disk::Witness& member) {
+      return parts_.membership.reaches_witness(node, member.id());
+    };
+    if (parts_.membership.reaches_lun(node) && !has_majority(set, is_reached))
+      return fmt::format("node '{}' would not reach a majority of the witnesses",
+                         node_name(parts_.host.database(), node));
+  }
+  return {};
 }
 
 }  // namespace holdfast::core

@@ -20,7 +20,7 @@ class WitnessChange {
     const LunQueue& first;  // for the quorum in format 1
     LunQueue& successor;    // for new devices
     QuorumManager& quorum;
-    const MajorityLog& log;
+    MajorityLog& log;
     const Membership& membership;
   };
   explicit WitnessChange(Parts parts) : parts_(parts), device_(parts.successor) {}
@@ -52,8 +52,10 @@ class WitnessChange {
   NewQuorumDevice device_;
   uint64_t views_ = 0, formats_ = 0;
   bool is_running_ = false, is_proposing_ = false;
+  int joins_ = 0;  // attempts at step 3 of the present change
   Instant next_check_;
-  std::map<uint64_t, Instant> behind_since_;  // by witness id
+  Instant finishes_at_ = Instant::infinite();  // even if a witness of the wanted set is not current
+  std::map<uint64_t, Instant> behind_since_;   // by witness id
 };
 
 }  // namespace holdfast::core

@@ -165,6 +165,15 @@ void MajorityLog::catch_up(WitnessLog& log) {
   log.add(WitnessLog::Record{missing}, serial_);
 }
 
+void MajorityLog::repair() {
+  if (phase_ != Phase::appending) return;
+  const Done ignored = [](const Status&) {};  // a write never fails
+  for (const StoredFile& file : source_.files_after(0)) broadcast(file, ignored);
+  auto state = source_.logged_state(committed_);
+  state.restart = RecordId{last_.first, last_.second, 0};
+  for (int slot = 0; slot < 2; ++slot) broadcast(state, ignored);
+}
+
 void MajorityLog::write_file(uint64_t offset_bytes, std::string content, Done done) {
   const StoredFile file{{offset_bytes, content.size()}, crc32c(content.data(), content.size())};
   write_chunks({file, std::make_shared<const std::string>(std::move(content)), 0}, done);

@@ -44,6 +44,8 @@ class MajorityLog final : public UpdateLog {
   // Writes a checkpointed file. `done` gets ok if a majority has all of it.
   void write_file(uint64_t offset_bytes, std::string content, Done done);
   void read_file(StoredFile file, OnFileRead done) { read_stored_file(pool_, file, std::move(done)); }
+  // Checks the files on each witness, and rewrites its log and both checkpoints before the next update.
+  void repair();
   // True if the witness has caught up, and follows the log.
   bool is_current(uint64_t witness_id) const;
   // Call this after every event. It runs the callbacks.

@@ -130,7 +130,9 @@ bool WitnessLog::has_written(const StoredFile& file) const {
 
 void WitnessLog::begin(StoredFile& file, uint64_t serial) {
   const auto done = completion(serial);
-  if (has_written(file)) return done({});
+  const bool is_fresh = has_written(file);
+  written_.erase(file.place.offset_bytes);
+  if (is_fresh) return done({});
   const auto copy = [this, file, done, start = starts_](Result<std::string> data) {
     if (start != starts_) return;
     // The file is damaged everywhere, or a later update has dropped it. A reader reports the damage.

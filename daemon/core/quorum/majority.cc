@@ -1,5 +1,7 @@
 #include "core/quorum/majority.h"
 
+#include "base/strings.h"
+
 namespace holdfast::core {
 
 void Majority::arbitrate(ArbitrationRequest request, std::optional<SetChange> change, Instant now) {
@@ -51,10 +53,19 @@ const disk::WitnessSet& Majority::wanted_set() const {
 }
 
 // W13
-bool Majority::has_reached_goal() const {
-  const auto is_done = [&](const Witness& witness) { return witness.progress >= goal_; };
+bool Majority::has_majorities(Progress progress) const {
+  const auto is_done = [&](const Witness& witness) { return witness.progress >= progress; };
   return pool_.mismatch().empty() && pool_.majority(is_done) &&
          pool_.majority_of(goal_ == Progress::voted ? arbitration_->replaced : wanted_set(), is_done);
+}
+
+// The leases run out during a regroup, so a new set that fails before the vote must not hold up the old set.
+void Majority::drop_stalled_change() {
+  Instant& drops_at = arbitration_->drops_change_at;
+  const bool is_stalled = arbitration_->change && goal_ < Progress::voted && !has_majorities(goal_) &&
+                          pool_.majority([&](const Witness& witness) { return witness.progress >= goal_; });
+  drops_at = is_stalled ? std::min(drops_at, now_ + arbitration_delay_step) : Instant::infinite();
+  if (now_ >= drops_at) arbitration_->change.reset();
 }
 
 void Majority::advance() {
@@ -65,20 +76,22 @@ void Majority::advance() {
     ++arbitration_->retries;
     start_over();
   }
-  const bool has_reached = has_reached_goal();
+  drop_stalled_change();
+  const bool has_reached = has_majorities(goal_);
   if (has_reached || goal_ > Progress::read)
     if (std::string why = claim().why_lost(*pool_.observation()); !why.empty())  // W3, W5
       return finish(Outcome::lost, std::move(why));
   if (!has_reached) {
+    // A witness that has not failed is only slow. Each of its commands has a timeout.
+    if (now_ >= arbitration_->gives_up_at && has_majorities(Progress::read))
+      arbitration_->gives_up_at = now_ + arbitration_pause;
     if (now_ >= arbitration_->gives_up_at)
       finish(Outcome::unreachable,
-             fmt::format("no majority of the witnesses is usable ({})",
+             with_reason("no majority of the witnesses answers",
                          pool_.mismatch().empty() ? pool_.problems() : pool_.mismatch()));
     return;
   }
   if (goal_ == Progress::voted) return finish(Outcome::won, "");
-  // Slow witnesses get the time limit for each step.
-  arbitration_->gives_up_at = now_ + arbitration_->request.time_limit;
   if (goal_ == Progress::read) {
     goal_ = Progress::taken;
   } else if (goal_ == Progress::taken) {
@@ -156,7 +169,8 @@ void Majority::on_time(Instant now) {
 Instant Majority::next_deadline() const {
   Instant next = next_tick_;
   if (arbitration_)
-    next = std::min(next, arbitration_->has_begun ? arbitration_->gives_up_at : arbitration_->begins_at);
+    next = std::min({next, arbitration_->drops_change_at,
+                     arbitration_->has_begun ? arbitration_->gives_up_at : arbitration_->begins_at});
   for (const Witness& witness : pool_.slots()) next = std::min(next, next_job_at(witness));
   return next;
 }

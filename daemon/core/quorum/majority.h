@@ -47,6 +47,7 @@ class Majority {
     Instant begins_at, gives_up_at;
     bool has_begun = false;
     disk::WitnessSet replaced = {};  // the set that the vote replaces
+    Instant drops_change_at = Instant::infinite();
     int retries = 0;
   };
 
@@ -54,7 +55,8 @@ class Majority {
   bool is_owner() const { return goal_ == Progress::voted && !arbitration_; }
   Claim claim() const { return {arbitration_->request, self_, incarnation_}; }
   const disk::WitnessSet& wanted_set() const;
-  bool has_reached_goal() const;
+  bool has_majorities(Progress progress) const;
+  void drop_stalled_change();
   void start_over();
   void advance();
   void finish(ArbitrationResult::Outcome outcome, std::string reason);

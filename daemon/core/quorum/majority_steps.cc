@@ -22,8 +22,13 @@ Task<void> Majority::job(Witness* slot) {
   } else if (!witness.session.keyed()) {
     ok = false;
   } else if (from == Progress::voted) {
-    ok = co_await write_disk_heartbeat(witness);
-    if (ok && !std::exchange(witness.is_swept, true)) co_await witness.session.sweep_losers();
+    ok = co_await read(witness);  // W12: an array can replace the data and keep the session
+    ok = ok && witness.session.keyed();
+    if (ok && attempt == attempt_)
+      ok = witness.is_used && witness.head.bad_copies == 0 && witness.head.superblock.promised() == ballot_;
+    if (ok && attempt == attempt_) ok = co_await write_disk_heartbeat(witness);
+    if (ok && attempt == attempt_ && !std::exchange(witness.is_swept, true))
+      co_await witness.session.sweep_losers();
   } else if (goal == Progress::voted) {
     to = Progress::voted;
     ok = co_await vote(witness);

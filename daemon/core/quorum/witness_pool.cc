@@ -167,7 +167,7 @@ void WitnessPool::on_read(Witness& witness, HeadView head,
   witness.head = std::move(head);
   witness.answers = true;
   witness.read_at = witness.queue.now();
-  witness.logged = disk_heartbeat ? disk_heartbeat->logged : 0;
+  if (witness.progress != Progress::voted) witness.logged = disk_heartbeat ? disk_heartbeat->logged : 0;
   const disk::Superblock& found = witness.head.superblock;
   const bool is_of_cluster = witness.head.valid && found.cluster_id() == cluster_id_;
   const uint64_t id = is_of_cluster ? found.witness_id() : 0;

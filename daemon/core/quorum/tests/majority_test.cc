@@ -244,7 +244,7 @@ TEST(Majority, EachStepOfAChangeNeedsBothSets) {
     for (const auto& set : {set_of("abc", "def"), set_of("def")}) {
       const uint64_t ballot = owner.pool.newest().ballot();
       owner.change_set(set);
-      owner.run(one_set, 1000);
+      owner.run(one_set, 100);
       EXPECT_EQ(owner.pool.newest().ballot(), ballot) << one_set;
       owner.run("abcdef", 1000);
       ASSERT_TRUE(owner.has_won);
@@ -252,6 +252,17 @@ TEST(Majority, EachStepOfAChangeNeedsBothSets) {
     Owner absent(devices, 3);
     absent.win("ade");
   }
+}
+
+TEST(Majority, TheOwnerNoticesARollbackThatKeepsItsSession) {
+  Devices devices;
+  Owner owner(devices, 2);
+  owner.win("abc");
+  const std::string snapshot = devices.at('c').read(0, head_bytes);
+  owner.run("abc", 500);
+  devices.at('c').write(0, snapshot);
+  owner.run("abc", 500);
+  EXPECT_TRUE(owner.pool.has_gone_back('c'));
 }
 
 TEST(Majority, AChangeAppliesOnlyToTheSuperblockOfItsView) {
