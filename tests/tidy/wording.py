@@ -15,7 +15,7 @@ RETIRED = re.compile(r"\b(" + "|".join((
 VAGUE_START = re.compile(r"(it|its|what|who) \S", re.IGNORECASE)
 
 #: Names and phrases that releases parse or publish.
-ALLOWED = re.compile(r'--patience|lun-mend|"[Oo]bstacles"|holdfast_node_obstacles|teeth\)|and last gasp by|its node was evicted|nobody is registered')
+ALLOWED = re.compile(r'--patience|(lun|path)-mend|"[Oo]bstacles"|holdfast_node_obstacles|teeth\)|and last gasp by|its node was evicted|nobody is registered')
 
 CODE = ("*.c", "*.cc", "*.cpp", "*.h", "*.hpp", "*.inc", "*.js")
 TEXT = ("*.md", "packaging/*", "run", "tests/runner/*", "tests/lab/demo.py", "daemon/frontends/cockpit/*")

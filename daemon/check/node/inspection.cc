@@ -9,11 +9,11 @@
 #include "journal/journal.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
+#include "model/quorum/witnesses.h"
 #include "model/state/disks.h"
 #include "model/state/group_state.h"
 #include "model/state/nodes.h"
 #include "model/state/readiness.h"
-#include "model/state/witnesses.h"
 #include "storage/files/file_seal.h"
 #include "storage/files/saved_files.h"
 

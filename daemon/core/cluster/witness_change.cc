@@ -2,6 +2,7 @@
 
 #include "base/witness_name.h"
 #include "model/properties/fields.h"
+#include "model/quorum/witnesses.h"
 #include "model/state/nodes.h"
 
 namespace holdfast::core {
@@ -22,7 +23,7 @@ tl::unexpected<Error> unusable(const std::string& device, const Error& cause) {
 
 void WitnessChange::on_view() {
   ++views_;
-  behind_since_.clear();
+  failing_since_.clear();
   pool().set_candidates({});
   look_again();
 }
@@ -97,18 +98,23 @@ bool WitnessChange::is_reached(const Devices& wanted) const {
 
 void WitnessChange::publish(Instant now, const Devices& finished, const std::string& problem) {
   const Tree::Key& settings = parts_.host.database().key("cluster");
-  Devices all, failed, lost;
+  const auto has_failed = [&](const std::string& item, bool works, ListField list) {
+    if (works) failing_since_.erase(item);
+    return !works && (is_in(item, settings.get(list)) ||
+                      now - failing_since_.try_emplace(item, now).first->second >= witness_failed_after);
+  };
+  Devices all, failed, lost, paths;
   for (const auto& member : pool().newest().witnesses().current()) {
-    all.push_back(member.device());
-    if (parts_.log.is_current(member.id())) {
-      behind_since_.erase(member.id());
-      continue;
+    const std::string& device = all.emplace_back(member.device());
+    if (pool().is_lost(member)) lost.push_back(device);
+    if (pool().is_lost(member) ||
+        has_failed(device, parts_.log.is_current(member.id()), cluster::FailedWitnesses))
+      failed.push_back(device);
+    for (const NodeId node : parts_.host.members()) {
+      const bool works = is_in(device, failed) || parts_.membership.reaches_witness(node, member.id());
+      if (auto path = witness_path(node, device); has_failed(path, works, cluster::BrokenWitnessPaths))
+        paths.push_back(std::move(path));
     }
-    const Instant since = behind_since_.try_emplace(member.id(), now).first->second;
-    const bool was_failed = is_in(member.device(), settings.get(cluster::FailedWitnesses));
-    if (pool().is_lost(member)) lost.push_back(member.device());
-    if (pool().is_lost(member) || was_failed || now - since >= witness_failed_after)
-      failed.push_back(member.device());
   }
   Edit edit;
   bool has_changed = false;
@@ -120,9 +126,11 @@ void WitnessChange::publish(Instant now, const Devices& finished, const std::str
   record(cluster::Witnesses, all);
   record(cluster::FailedWitnesses, failed);
   record(cluster::LostWitnesses, lost);
+  record(cluster::BrokenWitnessPaths, paths);
   if (!has_changed && finished.empty()) return;
   std::string cause = failed.empty() ? "all witnesses are current"
                                      : fmt::format("these witnesses have failed: {}", join(failed, ", "));
+  if (!paths.empty()) cause += ", and a member cannot reach a current witness";
   if (!finished.empty()) {
     edit.require_equal("cluster", cluster::WantedWitnesses, finished)
         .unset("cluster", cluster::WantedWitnesses);

@@ -54,8 +54,8 @@ class WitnessChange {
   bool is_running_ = false, is_proposing_ = false;
   int joins_ = 0;  // attempts at step 3 of the present change
   Instant next_check_;
-  Instant finishes_at_ = Instant::infinite();  // even if a witness of the wanted set is not current
-  std::map<uint64_t, Instant> behind_since_;   // by witness id
+  Instant finishes_at_ = Instant::infinite();     // even if a witness of the wanted set is not current
+  std::map<std::string, Instant> failing_since_;  // by device or path
 };
 
 }  // namespace holdfast::core

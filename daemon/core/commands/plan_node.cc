@@ -7,10 +7,10 @@
 #include "core/failover/placement/policy.h"
 #include "model/configuration/deleted_objects.h"
 #include "model/properties/fields.h"
+#include "model/quorum/witnesses.h"
 #include "model/relations/parallel.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/witnesses.h"
 
 namespace holdfast::core {
 namespace {

@@ -4,8 +4,8 @@
 #include "core/commands/planner.h"
 #include "model/lun/witness_set.h"
 #include "model/properties/fields.h"
+#include "model/quorum/witnesses.h"
 #include "model/state/disks.h"
-#include "model/state/witnesses.h"
 
 namespace holdfast::core {
 

@@ -11,10 +11,10 @@
 #include "core/fencing/fencing_status.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
+#include "model/quorum/witnesses.h"
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"
 #include "model/state/facts.h"
-#include "model/state/witnesses.h"
 
 namespace holdfast::core {
 namespace {

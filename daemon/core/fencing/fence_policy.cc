@@ -8,12 +8,12 @@
 #include "core/failover/placement/policy.h"
 #include "model/fencing/fence_device.h"
 #include "model/fencing/resets.h"
+#include "model/quorum/witnesses.h"
 #include "model/relations/relations.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/witnesses.h"
 
 namespace holdfast::core {
 namespace {

@@ -5,9 +5,9 @@
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/properties/timing.h"
+#include "model/quorum/witnesses.h"
 #include "model/schema/objects.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/witnesses.h"
 
 namespace holdfast::core {
 namespace {

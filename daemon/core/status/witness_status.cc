@@ -7,7 +7,7 @@
 #include "base/witness_name.h"
 #include "model/codes/codes.h"
 #include "model/lun/survival.h"
-#include "model/state/witnesses.h"
+#include "model/quorum/witnesses.h"
 
 namespace holdfast::core {
 namespace {

@@ -7,6 +7,7 @@
 #include "model/lun/store.h"
 #include "model/mirror/mirror.h"
 #include "model/properties/fields.h"
+#include "model/quorum/witnesses.h"
 #include "model/relations/parallel.h"
 #include "model/state/nodes.h"
 
@@ -135,9 +136,9 @@ void prepare_rebuilt_database(const disk::Superblock& superblock, uint64_t key_c
     for (const auto value : Names{group::MoveTo, group::MoveReason, group::MoveQuestion, group::Failed,
                                   group::FailedSince, group::SettledGeneration})
       edit.unset(group_path(name), value);
-  for (const auto name :
-       Names{cluster::Shutdown, cluster::QuorumMoveTo, cluster::QuorumReplaceBy, cluster::QuorumDevice,
-             cluster::Witnesses, cluster::FailedWitnesses, cluster::LostWitnesses, cluster::WantedWitnesses})
+  for (const auto name : Names{cluster::Shutdown, cluster::QuorumMoveTo, cluster::QuorumReplaceBy,
+                               cluster::QuorumDevice, cluster::Witnesses, cluster::FailedWitnesses,
+                               cluster::LostWitnesses, cluster::WantedWitnesses, cluster::BrokenWitnessPaths})
     edit.unset("cluster", name);
   tree->apply(edit.done(), now, Tree::NoticeDetail::nothing);
   tree->apply(add_start_marker(*tree, superblock.log_id(), superblock), now, Tree::NoticeDetail::nothing);

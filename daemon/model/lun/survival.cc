@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "base/disk_identity.h"
+#include "base/strings.h"
 #include "base/witness_name.h"
-#include "model/state/witnesses.h"
+#include "model/quorum/witnesses.h"
 
 namespace holdfast::core {
 namespace {
@@ -17,18 +17,6 @@ struct FailureDomain {
   bool is_member = false;
   std::vector<std::string> names, devices;
 };
-
-// Returns the device itself, and the hosts in its URL.
-std::vector<std::string> host_names_of(const std::string& device) {
-  std::vector<std::string> names{device};
-  if (!is_lun_url(device) && !device.starts_with(outside_witness_prefix)) return names;
-  for (const auto& url : each_portal(device)) {
-    const std::string rest = to_lower_ascii(std::string(without_login(url)));
-    names.push_back(rest.starts_with('[') ? rest.substr(1, rest.find(']') - 1)
-                                          : rest.substr(0, rest.find_first_of(":/")));
-  }
-  return names;
-}
 
 std::vector<FailureDomain> failure_domains(const api::Status& status,
                                            const std::vector<api::WitnessStatus>& witnesses) {

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/disk_identity.h"
+#include "model/quorum/witnesses.h"
 #include "model/relations/parallel.h"
 #include "model/schema/claims.h"
 #include "model/schema/objects.h"
@@ -20,9 +21,10 @@ bool is_one_of(std::string_view name, Names names) {
 
 bool is_cluster_state(std::string_view name) {
   using namespace cluster;
-  return is_one_of(name, {Id, FunctionalLevel, NextNode, Structure, GenerationFloor, InstanceUpdates,
-                          Shutdown, QuorumMoveTo, QuorumMoveResult, QuorumReplaceBy, QuorumReplaceProblem,
-                          QuorumDevice, Witnesses, FailedWitnesses, LostWitnesses, WantedWitnesses});
+  return is_one_of(
+      name, {Id, FunctionalLevel, NextNode, Structure, GenerationFloor, InstanceUpdates, Shutdown,
+             QuorumMoveTo, QuorumMoveResult, QuorumReplaceBy, QuorumReplaceProblem, QuorumDevice, Witnesses,
+             FailedWitnesses, LostWitnesses, WantedWitnesses, BrokenWitnessPaths});
 }
 
 // The commands `backup create` and `cluster authority` write the node values that are not listed here.

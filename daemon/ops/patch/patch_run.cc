@@ -10,7 +10,7 @@
 #include "base/version.h"
 #include "holdfast/named.h"
 #include "model/lun/survival.h"
-#include "model/state/witnesses.h"
+#include "model/quorum/witnesses.h"
 #include "ops/nodes/preflight.h"
 #include "ops/patch/patch_services.h"
 #include "ops/session/follow.h"

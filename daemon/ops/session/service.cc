@@ -170,7 +170,7 @@ int run_command(Context& context, api::Command command, bool waits, const std::s
   }
   bool asked_only = waits && context.wait_seconds == 0;
   context.out << in_one_line(done);
-  if (asked_only) context.out << "(requested, without waiting for the result)";
+  if (asked_only) context.out << " (requested, without waiting for the result)";
   // A node that was stopped may have been the one that answered; then it has been said all the same.
   if (where && !asked_only)
     if (const auto remark = where(*client)) context.out << in_one_line(*remark);

@@ -133,6 +133,9 @@ Status verify_files(Device& device, const disk::Checkpoint& checkpoint, QuorumFi
   RETURN_IF_ERROR(tree.load(checkpoint.tree()));
   for (const auto& update : out->updates)
     tree.apply(update.transaction(), Sequence{update.sequence()}, core::Tree::NoticeDetail::nothing);
+  out->state.set_sequence(out->last_sequence);
+  out->state.set_last_epoch(out->updates.empty() ? checkpoint.last_epoch() : out->updates.back().epoch());
+  *out->state.mutable_tree() = tree.to_proto();
   for (const auto& resource : tree.children("resources")) {
     const auto versions = core::versions_of(tree, resource);
     for (const auto& version : versions) {

@@ -31,6 +31,7 @@ struct QuorumFindings {
   std::vector<std::string> problems;  // what is damaged
   uint64_t checkpoint_sequence = 0, last_sequence = 0, log_used_bytes = 0;
   std::vector<wire::Update> updates;  // behind the checkpoint
+  disk::Checkpoint state;             // after these updates, if the device is usable
 };
 // corrupt: not even a superblock can be read.
 Result<QuorumFindings> verify_quorum(const NodeConfig& config);

@@ -20,7 +20,11 @@ class WitnessLun final : public scsi::Lun {
     auto connection = Connection::open(config_, *peers_, config_.quorum.device, deadline);
     const auto reply =
         connection.and_then([&](Connection& c) { return c.call(request_of(Request::OPEN), deadline); });
-    if (!reply) return failure(ErrorCode::unreachable, reply.error());
+    if (!reply)
+      return failure(reply.error().code == ErrorCode::not_found && reply.error().os_errno == 0
+                         ? ErrorCode::not_found
+                         : ErrorCode::unreachable,
+                     reply.error());
     connection_ = std::move(*connection);
     size_bytes_ = reply->size_bytes();
     return {};

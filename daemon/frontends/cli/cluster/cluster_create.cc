@@ -7,7 +7,7 @@
 #include "frontends/cli/cluster/new_node.h"
 #include "frontends/cli/cluster/witness_verbs.h"
 #include "frontends/cli/common/actions.h"
-#include "model/state/witnesses.h"
+#include "model/quorum/witnesses.h"
 #include "ops/input/time_zone.h"
 #include "ops/session/output.h"
 #include "ops/session/read.h"

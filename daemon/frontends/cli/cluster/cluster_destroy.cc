@@ -94,6 +94,8 @@ Result<std::vector<std::string>> wipe_witnesses(Context& context, const NodeConf
   for (const auto& [device, config, superblock, alive] : witnesses) {
     if (superblock || superblock.error().code == ErrorCode::foreign || !node_of_witness(device).empty())
       continue;
+    if (is_file_witness(device) && superblock.error().code == ErrorCode::not_found)
+      continue;  // already wiped
     const std::string problem =
         fmt::format("witness {} cannot be wiped: {}", device, superblock.error().message);
     if (!force)

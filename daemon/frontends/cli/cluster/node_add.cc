@@ -108,6 +108,7 @@ int node_add(Context& context, const NodeAddOptions& o) {
       "Added node '{}' (id {}). Before {}, run this command as root on that host:\n\n  holdfast cluster join "
       "{}\n\nKeep the token secret until it has been used.\n",
       o.name, token.node.value, when, text);
+  if (!response->message().empty()) context.out << in_one_line(response->message()) << "\n";
   return exit_ok;
 }
 

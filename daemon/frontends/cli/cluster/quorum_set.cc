@@ -11,6 +11,7 @@
 #include "ops/session/redact.h"
 #include "ops/session/service.h"
 #include "storage/quorum/nvme_quorum.h"
+#include "witness/client/names.h"
 
 namespace holdfast::cli {
 namespace {
@@ -65,13 +66,21 @@ SetPreview preview_set(const api::Status& status, const std::vector<std::string>
 }
 
 // With `old`, the typed devices replace only that witness.
-int change_witnesses(Context& c, const std::vector<std::string>& typed, const std::string& old) {
+int change_witnesses(Context& c, const std::vector<std::string>& typed, const std::string& old,
+                     bool replaces) {
+  if (std::ranges::any_of(typed, [](const auto& word) { return word.starts_with(witness::Token::prefix); }))
+    return report(c, {ErrorCode::invalid_argument, 0, "Cannot change the witnesses: a token is not a device",
+                      "Get the name of the device with: holdfast witness join TOKEN"});
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   const auto status = client->overview(service_timeout);
   if (!status) return report_service(c, status.error());
   const auto present = core::witness_devices_in(*status);
   auto devices = old.empty() ? std::vector<std::string>() : present;
+  if (replaces && old.empty() && present.size() > 1)
+    return report(c, {ErrorCode::invalid_argument, 0,
+                      fmt::format("Cannot replace a witness: the quorum has {} witnesses", present.size()),
+                      "Name the witness to replace with: holdfast quorum replace DEVICE --old WITNESS"});
   if (!old.empty() && std::erase(devices, witness_name(old, present)) == 0)
     return report(
         c, {ErrorCode::not_found, 0,
@@ -97,19 +106,22 @@ int change_witnesses(Context& c, const std::vector<std::string>& typed, const st
     return no;
   for (const auto& device : preview.formatted)
     if (auto fit = test_new_device(c, device); !fit) return report(c, fit.error());
-  return run_command(c, command, true, fmt::format("The quorum is now on {}", join(devices)));
+  return run_command(
+      c, command, true,
+      fmt::format("The quorum is {} {}", c.wait_seconds == 0 ? "moving to" : "now on", join(devices)));
 }
 
 }  // namespace
 
 int quorum_set(Context& c, const QuorumSetOptions& o) {
-  return change_witnesses(c, o.devices, "");
+  return change_witnesses(c, o.devices, "", false);
 }
 
 int quorum_replace(Context& c, const ChangeOptions& o) {
   const auto typed = read_word(c, o.target);
   if (!typed) return report(c, typed.error(), exit_usage);
-  if (!o.object.empty()) return change_witnesses(c, {*typed}, o.object);
+  if (!o.object.empty() || is_file_witness(*typed) || typed->starts_with(witness::Token::prefix))
+    return change_witnesses(c, {*typed}, o.object, true);
   const std::string device = witness_name(*typed, {});
   if (const int no =
           confirm_on_terminal(c, fmt::format("This overwrites the LUN {} with the quorum", redact(device))))

@@ -10,6 +10,7 @@
 #include "iscsi/block/disk_name.h"
 #include "model/configuration/backup.h"
 #include "model/configuration/rebuild.h"
+#include "model/lun/lineage.h"
 #include "model/lun/store.h"
 #include "model/lun/witness_set.h"
 #include "model/state/nodes.h"
@@ -59,7 +60,7 @@ Result<QuorumFindings> verify_majority(NodeConfig config, std::vector<VerifiedWi
     return verify_quorum(only != found.end() ? only->config : config);
   }
   const auto rank = [](const QuorumFindings& f) {
-    return std::tuple(f.usable, f.head.superblock.ballot(), f.last_sequence);
+    return std::tuple(f.usable, f.state.last_epoch(), f.last_sequence);
   };
   QuorumFindings best;
   std::vector<std::string> problems;
@@ -87,8 +88,10 @@ const char* conclusion(const QuorumFindings& f, bool has_several) {
   if (has_several)
     return !f.usable ? "The cluster cannot start: too few witnesses are valid. Repair them, or read: "
                        "holdfast quorum rebuild --help"
-           : f.problems.empty() ? "All witnesses are valid: nothing is damaged."
-                                : "The cluster can start, because a majority of the witnesses is valid.";
+           : f.problems.empty()
+               ? "All witnesses are valid: nothing is damaged."
+               : "The cluster can start, because a majority of the witnesses is valid. Repair the others "
+                 "while it runs, by naming all witnesses in: holdfast quorum set";
   if (!f.usable)
     return "The cluster cannot start from this quorum LUN. Read about the repair with: holdfast quorum "
            "rebuild --help";
@@ -168,6 +171,25 @@ Result<disk::Backup> read_state(const NodeConfig& config, const std::string& fil
               0, "Import its configuration with: holdfast backup restore FILE");
 }
 
+// A witness keeps logging while the holdfastd of its node is stopped. Returns true if a log replaces `own`.
+bool use_newer_log(const NodeConfig& config, Result<disk::Backup>* own) {
+  if (config.quorum.witnesses.empty()) return false;
+  const auto age = [](const disk::Checkpoint& state) {
+    return std::tuple(core::state_of_replica(state).quorum_created_ms(), state.last_epoch(),
+                      state.sequence());
+  };
+  bool is_newer = false;
+  for (const auto& witness : find_witnesses(config)) {
+    if (!witness.superblock || !witness.superblock->has_witnesses()) continue;
+    auto found = verify_quorum(witness.config);  // check_old_witnesses() reports a silent witness
+    if (!found || !found->usable || (*own && age(found->state) <= age((*own)->state()))) continue;
+    *own = disk::Backup();
+    *(*own)->mutable_state() = std::move(found->state);
+    is_newer = true;
+  }
+  return is_newer;
+}
+
 // As they are to lie on the LUN: what it still holds of them is found to be the same.
 Status seal_files(const NodeConfig& config, disk::Backup* backup) {
   FileSeal seal(config.tls_dir);
@@ -239,9 +261,10 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
       return report(c, {ErrorCode::busy, 0,
                         "Cannot rebuild the quorum: the cluster runs on node '" + status->node_name() + "'",
                         "Run on every node: systemctl stop holdfastd"});
-  auto backup = read_state(*config, o.from);
+  auto own = read_state(*config, "");
+  const bool uses_log = use_newer_log(*config, &own), had_witnesses = !config->quorum.witnesses.empty();
+  auto backup = o.from.empty() ? own : read_state(*config, o.from);
   if (!backup) return report(c, backup.error());
-  const auto own = read_state(*config, "");
   std::vector<std::string> notes;
   if (!own)
     notes.push_back("Cannot compare the nodes of the backup with the local replica: " + own.error().message);
@@ -263,7 +286,9 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
   tell_withheld(
       c, tree, "The rebuild loses these values. Use an administrator's backup, or set them again afterwards");
   const std::string what = "update " + std::to_string(backup->state().sequence()),
-                    source = o.from.empty() ? "the replica of this node" : o.from;
+                    source = !o.from.empty() ? o.from
+                             : uses_log      ? "the newest log of a witness"
+                                             : "the replica of this node";
   std::vector<std::string> nodes;
   for (const auto& node : core::all_nodes(tree)) nodes.push_back(node.name);
   if (int no = confirm(
@@ -290,7 +315,13 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
     c.out << fmt::format(
         "  The checkpointed files of resource '{}' are lost. It will start with the files on its node.\n",
         resource);
-  c.out << "  next: Run on every node: systemctl start holdfastd\n";
+  if (had_witnesses)
+    c.out << fmt::format(
+        "  next: Run on this node: systemctl start holdfastd. Before you start another node, make [quorum] "
+        "in its holdfast.toml name only {}\n",
+        public_device_name(*config));
+  else
+    c.out << "  next: Run on every node: systemctl start holdfastd\n";
   return exit_ok;
 }
 

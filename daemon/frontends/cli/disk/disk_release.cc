@@ -32,7 +32,8 @@ Status check(Context& context, const ReleaseOptions& o, uint16_t tag, const scsi
   for (const auto& content : disk.contents)
     if (content.is_holdfast() && !o.force)
       return fail(ErrorCode::busy, fmt::format("the disk contains a {}", content.kind), 0,
-                  "Erase a quorum disk with: holdfast cluster destroy --wipe-quorum");
+                  "If the quorum no longer uses the disk, add --force. To erase the quorum of a whole "
+                  "cluster, run: holdfast cluster destroy --wipe-quorum");
   std::vector<ReservationKey> keys = disk.registered.keys;
   if (disk.reservation.held()) keys.push_back(disk.reservation.key);
   for (auto key : keys)

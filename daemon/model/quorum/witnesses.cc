@@ -1,7 +1,8 @@
-#include "model/state/witnesses.h"
+#include "model/quorum/witnesses.h"
 
 #include <algorithm>
 
+#include "base/disk_identity.h"
 #include "base/strings.h"
 #include "base/text/shell_word.h"
 #include "base/witness_name.h"
@@ -18,19 +19,54 @@ std::vector<std::vector<std::string>> witness_sets(const Tree& tree) {
   return sets;
 }
 
+// Returns the node that serves a file witness, or none.
+NodeId host_of(const Tree& tree, const std::string& device) {
+  if (!is_file_witness(device)) return {};
+  const auto names = host_names_of(device);
+  for (const auto& node : all_nodes(tree)) {
+    if (device == witness_on(node.name)) return node.id;
+    for (const auto& [network, address] : addresses_of(tree, node.id))
+      if (is_in(address, names)) return node.id;
+  }
+  return {};
+}
+
 bool majority_works(const Tree& tree, const std::vector<std::string>& set, NodeSet off, NodeSet started) {
-  const auto works = [&](const std::string& device) {
-    if (const auto name = node_of_witness(device); !name.empty()) {
-      const NodeId node = node_named(tree, name);
-      if (node.is_none() || off.contains(node)) return false;
-      if (started.contains(node)) return !is_in(device, tree.get("cluster", cluster::LostWitnesses));
-    }
-    return !is_in(device, tree.get("cluster", cluster::FailedWitnesses));
-  };
-  return 2 * std::ranges::count_if(set, works) > std::ssize(set);
+  std::vector<std::string> working;
+  for (const auto& device : set) {
+    const NodeId host = host_of(tree, device);
+    if (host.is_none() ? !node_of_witness(device).empty() : off.contains(host)) continue;
+    const bool returns = !host.is_none() && started.contains(host);
+    if (!is_in(device, tree.get("cluster", returns ? cluster::LostWitnesses : cluster::FailedWitnesses)))
+      working.push_back(device);
+  }
+  const auto broken = tree.get("cluster", cluster::BrokenWitnessPaths);
+  const NodeSet remaining = node_ids(tree) - off;
+  for (const NodeId node : remaining) {
+    const auto is_reached = [&](const std::string& device) {
+      return !is_in(witness_path(node, device), broken);
+    };
+    if (2 * std::ranges::count_if(working, is_reached) > std::ssize(set)) return true;
+  }
+  return remaining.empty() && 2 * working.size() > set.size();
 }
 
 }  // namespace
+
+std::string witness_path(NodeId node, const std::string& device) {
+  return fmt::format("{} {}", node.value, device);
+}
+
+std::vector<std::string> host_names_of(const std::string& device) {
+  std::vector<std::string> names{device};
+  if (!is_lun_url(device) && !device.starts_with(outside_witness_prefix)) return names;
+  for (const auto& url : each_portal(device)) {
+    const std::string rest = to_lower_ascii(std::string(without_login(url)));
+    names.push_back(rest.starts_with('[') ? rest.substr(1, rest.find(']') - 1)
+                                          : rest.substr(0, rest.find_first_of(":/")));
+  }
+  return names;
+}
 
 std::vector<std::string> witnesses_of(const Tree& tree) {
   auto set = tree.get("cluster", cluster::Witnesses);
@@ -57,11 +93,14 @@ NodeSet lasting_members(const Tree& tree, NodeSet members) {
 }
 
 bool majority_needs(const Tree& tree, NodeSet members, NodeId node) {
-  const std::string own = witness_on(node_name(tree, node));
-  if (is_in(own, tree.get("cluster", cluster::FailedWitnesses))) return false;
+  const auto is_own = [&](const std::string& device) {
+    return host_of(tree, device) == node && !is_in(device, tree.get("cluster", cluster::FailedWitnesses));
+  };
   const NodeSet off = (node_ids(tree) - lasting_members(tree, members)) | NodeSet::of(node);
   return std::ranges::any_of(witness_sets(tree), [&](const auto& set) {
-    return is_in(own, set) && !majority_works(tree, set, off, {});
+    return !majority_works(tree, set, off, {}) &&
+           (std::ranges::any_of(set, is_own) ||
+            majority_works(tree, set, off - (members & NodeSet::of(node)), {}));
   });
 }
 
@@ -71,12 +110,12 @@ void require_same_majority(const Tree& tree, NodeId node, Edit* edit) {
     value != nullptr ? edit->require_equal(key, name, *value) : edit->require_unset(key, name);
   };
   for (const auto name : Names{cluster::Witnesses, cluster::WantedWitnesses, cluster::FailedWitnesses,
-                               cluster::QuorumDevice, cluster::QuorumReplaceBy})
+                               cluster::BrokenWitnessPaths, cluster::QuorumDevice, cluster::QuorumReplaceBy})
     require("cluster", name);
   for (const auto& set : witness_sets(tree))
-    for (const auto& other : all_nodes(tree))
-      if (other.id != node && is_in(witness_on(other.name), set))
-        for (const auto name : Names{node::Stopping, node::FencedAsMember}) require(other.key, name);
+    for (const auto& device : set)
+      if (const NodeId other = host_of(tree, device); !other.is_none() && other != node)
+        for (const auto name : Names{node::Stopping, node::FencedAsMember}) require(node_path(other), name);
 }
 
 std::string quorum_set_command(const std::vector<std::string>& devices) {

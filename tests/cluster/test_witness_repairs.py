@@ -1,0 +1,94 @@
+"""The guards and repairs of a witness set, with broken paths and damaged or moved witnesses."""
+import json
+
+import pytest
+from hfcluster import ip_in, wait_for
+from test_witnesses import THREE_NODES, local, shut_down, warning
+from witnesses import WitnessCluster, set_witnesses, wait_until_current
+
+pytestmark = pytest.mark.long
+
+
+@pytest.fixture
+def rooms():
+    with WitnessCluster(2, outside=1) as c:
+        set_witnesses(c.nodes[0], "node:n1", "node:n2", c.outside[0].device)
+        yield c, *c.nodes, c.outside[0]
+
+
+@pytest.fixture
+def trio():
+    with WitnessCluster(3) as c:
+        set_witnesses(c.nodes[0], *THREE_NODES)
+        yield c, *c.nodes
+
+
+def overwrite(witness, offset, size):
+    with open(witness.file, "r+b") as file:
+        file.seek(offset)
+        file.write(bytes(size))
+
+
+def test_a_node_stays_if_the_other_node_lacks_a_path(rooms):
+    _, n1, n2, outside = rooms
+    outside.cut_off(n2)
+    wait_for("the preview warns", lambda: "majority" in local(n1, "whatif", "--fail", "n1", check=False).stdout, 30)
+    for command in (["stop", "n1"], ["evict", "n1", "--force"]):
+        assert "needs the witness" in local(n2, "node", *command, check=False).stderr
+
+
+def test_a_witness_url_with_the_address_of_a_node_protects_that_node():
+    with WitnessCluster(2, quorum="lun") as c:
+        n1, n2 = c.nodes
+        made = json.loads(n2.witness.cli("token", "--address", n2.address["a"], "--json").stdout)
+        refused = local(n1, "quorum", "set", made["token"], check=False).stderr
+        assert "witness join" in refused and made["token"] not in refused
+        local(n1, "witness", "join", made["token"])
+        assert "trusted" in local(n1, "quorum", "replace", made["device"]).stdout
+        assert "needs the witness" in local(n1, "node", "stop", "n2", check=False).stderr
+
+
+def test_a_rebuild_keeps_a_log_that_is_newer_than_the_replica(trio):
+    c, n1, n2, n3 = trio
+    n3.stop()
+    c.wait_members([n1, n2])
+    n2.power_loss()
+    c.wait_members([n1])
+    n1.cli("db", "set", "apps/shop", "A=late")
+    n1.power_loss()
+    assert "every node" not in local(n3, "quorum", "rebuild", "--device", "node:n3").stdout
+    n3.start()
+    c.wait_members([n3])
+    assert "late" in n3.cli("db", "get", "apps/shop").stdout
+
+
+def test_the_same_set_repairs_a_damaged_log(trio):
+    _, n1, _, n3 = trio
+    overwrite(n3.witness, 16384, 30 << 20)
+    assert "unusable" in local(n1, "quorum", "verify").stdout
+    set_witnesses(n1, *THREE_NODES)
+    assert "nothing is damaged" in local(n1, "quorum", "verify").stdout
+
+
+def test_a_witness_without_superblocks_is_formatted(rooms):
+    _, n1, _, outside = rooms
+    overwrite(outside, 0, 8192)
+    warning(n1, "witness-lost")
+    set_witnesses(n1, "node:n1", "node:n2", outside.device)
+
+
+def test_a_witness_with_a_new_address_replaces_itself(rooms):
+    c, n1, _, outside = rooms
+    old, outside.address = outside.device, "10.99.3.210"
+    ip_in(outside.host.ns, "addr", "flush", "dev", "san")
+    ip_in(outside.host.ns, "addr", "add", outside.address + "/24", "dev", "san")
+    wait_for("the witness has failed", lambda: "FailedWitnesses" in n1.cli("db", "get", "cluster").stdout, 30)
+    new = outside.enroll(n1)
+    local(n1, "quorum", "replace", new, "--old", old)
+    wait_until_current(n1, "node:n1", "node:n2", new)
+
+
+def test_each_node_can_wipe_the_quorum(rooms):
+    c = rooms[0]
+    shut_down(c)
+    assert [local(node, "cluster", "destroy", "--wipe-quorum", check=False).returncode for node in c.nodes] == [0, 0]
