@@ -88,7 +88,7 @@ TEST_F(OwnMajority, TheWitnessOfAnEvictedNodeDoesNotCount) {
 }
 
 TEST_F(OwnMajority, ANeededNodeIsNotFenced) {
-  store(cluster::FenceAgents, {"fence_ipmilan"});
+  store(cluster::FenceAgents, {"n1:fence_ipmilan"});
   change(
       Edit().set("groups/web", group::Failed, true).set("groups/web", group::StuckGeneration, uint64_t{4}));
   const auto is_due = [&] {
