@@ -12,10 +12,13 @@ READ_ONLY = {
     "cluster show", "cluster export", "node list", "node show", "network list", "group list", "group show", "group drill", "group templates",
     "resource list", "resource show", "resource wait", "resource-type list", "resource-type show", "alert list", "db list", "db get", "db watch",
     "db export", "db diff", "backup inspect", "checkpoint list", "checkpoint show", "checkpoint diff", "checkpoint save", "quorum status",
-    "quorum verify", "import pacemaker"}
+    "quorum verify", "import pacemaker", "witness list"}
 BLOCK_DEVICE = "needs a data disk, which only tests/lab has"
 WITHOUT_ACTION = {
     "cluster create": "the rig runs it for each new cluster",
+    "witness token": "the rig runs it for each outside witness",
+    "witness join": "the rig runs it for each outside witness",
+    "witness remove": "runs on a machine outside the cluster",
     "cluster check": f"changes something only with --disk, which {BLOCK_DEVICE}",
     "checkpoint copies": "--remove deletes the saved copies, which the rule 'nothing lost' reads",
     "alert test": "sends a message, and changes nothing in the cluster",
