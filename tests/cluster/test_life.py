@@ -7,7 +7,7 @@ import sys
 import pytest
 from hfcluster import ROOT, run
 
-#: These steps have no concurrent commands, and their result does not depend on placement. Check that again when the generator changes.
+#: The result of these steps depends neither on placement nor on the order of concurrent commands. Check that again when the generator changes.
 SEED, STEPS = 3, 30
 
 
