@@ -75,8 +75,9 @@ bool is_refused_storage(const Resource& resource) {
   const core::Names agents{"drbd",   "drbddisk",   "Filesystem",  "LVM",    "LVM-activate",     "Raid1",
                            "mdraid", "crypt",      "ZFS",         "Lustre", "iSCSILogicalUnit", "iscsi",
                            "rbd",    "sg_persist", "mpathpersist"};
+  const bool is_mount_unit = resource.agent.ends_with(".mount") || resource.agent.ends_with(".automount");
   return resource.fate == Resource::Fate::refused &&
-         (resource.storage.provides || is_in(resource.agent, agents));
+         (resource.storage.provides || is_mount_unit || is_in(resource.agent, agents));
 }
 
 }  // namespace

@@ -197,13 +197,23 @@ void translate_operations(Translation& t) {
 }
 
 void set_failure_policies(Translation& t) {
+  const bool has_influence = std::ranges::any_of(
+      t.cib.section("constraints").children,
+      [](const Element& constraint) { return parse_boolean(constraint.get("influence"), false); });
   // A resource that follows no other resource fails over even if it is not critical.
   for (const Link& link : t.links) {
     Resource& dependent = t.resources[link.dependent];
     const Resource& primary = t.resources[link.provider];
     if (link.colocates() && dependent.is_imported() && primary.is_imported() && primary.clone == nullptr &&
-        !parse_boolean(value_of(dependent.meta, "critical"), true))
+        !parse_boolean(value_of(dependent.meta, "critical"), true)) {
       dependent.settings.set(common::RestartAction, "RestartNoNotify");
+      // The influence of a colocation, which a group inherits from its own attributes, overrides `critical`.
+      if (link.kind == Link::Kind::together &&
+          (has_influence || (dependent.container != nullptr && dependent.container != primary.container)))
+        dependent.entry->lose(
+            "With critical=false the resource does not fail over, but its colocation may make Pacemaker move "
+            "it.");
+    }
   }
   for (Group& group : t.groups) {
     std::set<uint64_t> expiries;

@@ -32,6 +32,20 @@ TEST(Losses, ASettingOutsideTheTableIsLost) {
     EXPECT_THAT(Imported(xml).unaccepted, ElementsAre("a")) << xml;
 }
 
+TEST(Losses, ARefusedMountUnitLeavesAGap) {
+  const Imported result(
+      cib(wrap("group", "g", "<primitive id='a' class='systemd' type='srv.mount'/>" + dummies("b"))));
+  EXPECT_THAT(result.resource("b", "Dependencies"), ::testing::HasSubstr("FILL IN"));
+}
+
+TEST(Losses, AColocationCanOverrideCritical) {
+  const std::string b = with_meta("b", "critical=false");
+  const std::string tie = "<rsc_colocation id='c' with-rsc='a' score='INFINITY' ";
+  for (const auto& xml : {cib(dummies("a") + b, tie + "rsc='b' influence='true'/>"),
+                          cib(dummies("a") + wrap("group", "g", b), tie + "rsc='g'/>")})
+    EXPECT_THAT(Imported(xml).unaccepted, ::testing::Contains("b")) << xml;
+}
+
 TEST(Losses, Operations) {
   for (const char* lost :
        {"name='stop' on-fail='ignore'", "name='stop' on-fail='standby'", "name='start' on-fail='ignore'",
