@@ -40,6 +40,21 @@ def test_a_timer_runs_its_job_only_while_its_group_is_online(cluster, tmp_path):
     assert "Warning" in applied.stdout + applied.stderr
 
 
+def test_a_masked_job_is_only_a_warning(cluster, tmp_path):
+    node, job = cluster.nodes[0], tmp_path / "config/systemd/user/job.service"
+    job.write_text("[Service]\nSlice=system-dump.slice\nExecStart=/bin/true\n")
+    job.with_suffix(".timer").write_text("[Timer]\nOnActiveSec=1h\n")
+    cluster.systemd.ask("daemon-reload")
+    node.cli("group", "create", "g")
+    node.cli("resource", "create", "job", "--group", "g", "--type", "systemd-unit", "Unit=job.timer", "IsAlivePollInterval=1s")
+    node.cli("group", "online", "g")
+    job.unlink()
+    job.symlink_to("/dev/null")
+    cluster.systemd.ask("daemon-reload")
+    wait_for("the status warns", lambda: any("Cannot run the job" in warning for warning in node.status()["warnings"]))
+    assert cluster.group_online("g", node)
+
+
 # What needrestart does with the file, and then with the name of a service.
 RESTARTS = r"""
 our %nrconf; my ($file, @units) = @ARGV;

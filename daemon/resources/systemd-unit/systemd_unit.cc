@@ -314,11 +314,14 @@ class SystemdUnit : public sdk::Instance {
     if (!silent_.exchange(!job) && !job)
       host_.warn(fmt::format("Cannot query systemd about {}: {}", timer_, job.error().text()));
     if (!job) return job.error().code == ErrorCode::invalid_argument ? fail(job.error()) : Status();
-    if (job->name != name_ || job->control_group != control_group())
+    const Status loaded = units::usable(*job);  // A masked or missing job has no slice to compare.
+    if (job->name != name_ || (loaded && job->control_group != control_group()))
       return fail(ErrorCode::not_found,
                   fmt::format("The job of {} has changed to {}, which the resource does not track.", timer_,
                               job->control_group));
-    if (job->result != "success")
+    if (!loaded)
+      warning_.set_other(host_, "Cannot run the job: " + loaded.error().text());
+    else if (job->result != "success" && job->result != "exec-condition")
       warning_.set_other(host_, "The job " + units::what_happened(*job));
     else if (units::has_ended(*job))
       warning_.set_other(host_, "");
