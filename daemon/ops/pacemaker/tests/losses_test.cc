@@ -35,7 +35,7 @@ TEST(Losses, ASettingOutsideTheTableIsLost) {
 TEST(Losses, ARefusedMountUnitLeavesAGap) {
   const Imported result(
       cib(wrap("group", "g", "<primitive id='a' class='systemd' type='srv.mount'/>" + dummies("b"))));
-  EXPECT_THAT(result.resource("b", "Dependencies"), ::testing::HasSubstr("FILL IN"));
+  EXPECT_EQ(result.gaps.size(), 1U);
 }
 
 TEST(Losses, AColocationCanOverrideCritical) {
