@@ -40,6 +40,22 @@ def test_a_timer_runs_its_job_only_while_its_group_is_online(cluster, tmp_path):
     assert "Warning" in applied.stdout + applied.stderr
 
 
+def test_a_prevented_run_is_a_warning(cluster, tmp_path):
+    node, units = cluster.nodes[0], tmp_path / "config/systemd/user"
+    (units / "bad.service").write_text("[Service]\nType=oneshot\nExecStart=/bin/false\n")
+    jobs = {"healthy": "", "skipped": "ConditionPathExists=/nonexistent", "asserts": "AssertPathExists=/nonexistent",
+            "requires": "Requires=bad.service\nAfter=bad.service"}
+    node.cli("group", "create", "g")
+    for name, settings in jobs.items():
+        (units / f"{name}.service").write_text(f"[Unit]\n{settings}\n[Service]\nType=oneshot\nExecStart=/bin/true\n")
+        (units / f"{name}.timer").write_text("[Timer]\nOnActiveSec=100ms\nAccuracySec=10ms\n")
+        cluster.systemd.ask("daemon-reload")
+        node.cli("resource", "create", name, "--group", "g", "--type", "systemd-unit", f"Unit={name}.timer", "IsAlivePollInterval=1s")
+    node.cli("group", "online", "g")
+    wait_for("only the prevented jobs have a warning",
+             lambda: {name for name in jobs if f"-u {name}.service" in str(node.status()["warnings"])} == {"asserts", "requires"})
+
+
 def test_a_masked_job_is_only_a_warning(cluster, tmp_path):
     node, job = cluster.nodes[0], tmp_path / "config/systemd/user/job.service"
     job.write_text("[Service]\nSlice=system-dump.slice\nExecStart=/bin/true\n")

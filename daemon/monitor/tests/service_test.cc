@@ -105,6 +105,13 @@ TEST_F(Service, AStatusThatHidesTheExitOfAllProcesses) {
   EXPECT_TRUE(m.wait_state("s", State::FAILED));
 }
 
+TEST_F(Service, ADaemonThatExitsDuringTheStartCausesAWarning) {
+  write("on-start", "(setsid sleep 1 &); sleep 2; touch $dir/address; exit 0");
+  MonitorProcess m({});
+  EXPECT_NE(m.bring_up("s", "script", parameters()).SerializeAsString().find("RequireProcess"),
+            std::string::npos);
+}
+
 TEST_F(Service, AScriptThatNeverHadAProcessCausesNoWarning) {
   write("on-start", "touch $dir/address; exit 0");
   MonitorProcess m({});

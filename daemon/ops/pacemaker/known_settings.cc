@@ -63,7 +63,7 @@ constexpr auto known_settings = std::to_array<KnownSettings>({
      "promotable remote-node"},
     {Place::meta, Treatment::bookkeeping, "description"},
     {Place::meta, Treatment::tuning,
-     "allow-unhealthy-nodes container-attribute-target promoted-max promoted-node-max master-max "
+     "provides allow-unhealthy-nodes container-attribute-target promoted-max promoted-node-max master-max "
      "master-node-max remote-addr remote-port remote-connect-timeout"},
     {Place::meta, Treatment::lossy, "allow-migrate", false_values,
      "Holdfast has no live migration. A move stops and starts the resource."},
@@ -142,6 +142,12 @@ void report_attributes(Translation& t, Resource& resource) {
   report_settings(Place::operation, defaults, own_entry);
   for (const auto& [name, values] : resource.operations) {
     report_settings(Place::operation, values, own_entry);
+    if (!resource.is_imported()) {
+      if (const std::string action = value_of(values, "on-fail");
+          name != "stop" && (action == "fence" || action == "standby"))
+        resource.entry->lose(fmt::format("Holdfast's own check does not act on on-fail={}.", action));
+      continue;
+    }
     const auto has_time = [&values = values](const char* attribute) {
       return parse_time_ms(value_of(values, attribute)).value_or(0) != 0;
     };

@@ -183,6 +183,7 @@ void report_unmanaged(Resource& resource) {
 
 void translate_operations(Translation& t) {
   for (Resource& resource : t.resources) {
+    if (resource.fate == Resource::Fate::unneeded && !resource.id.empty()) report_attributes(t, resource);
     if (!resource.is_imported() || resource.id.empty()) continue;
     if (!t.cib.spend(1, value_of(t.operation_defaults, "timeout").size())) return;
     if (resource.name != resource.id)

@@ -323,7 +323,13 @@ class SystemdUnit : public sdk::Instance {
       warning_.set_other(host_, "Cannot run the job: " + loaded.error().text());
     else if (job->result != "success" && job->result != "exec-condition")
       warning_.set_other(host_, "The job " + units::what_happened(*job));
-    else if (units::has_ended(*job))
+    else if (const auto prevented = was_run_prevented(timer_, name_, check_patience);
+             prevented.value_or(false))
+      warning_.set_other(
+          host_,
+          fmt::format("Cannot run the job: a dependency or an assertion has failed. See: journalctl -u {}",
+                      name_));
+    else if (prevented && units::has_ended(*job))
       warning_.set_other(host_, "");
     refresh_workloads_and_files();
     return {};

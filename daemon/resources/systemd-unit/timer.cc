@@ -34,6 +34,23 @@ Result<units::Unit> job_of_timer(const std::string& timer, Duration limit) {
   return job;
 }
 
+Result<bool> was_run_prevented(const std::string& timer, const std::string& job, Duration limit) {
+  constexpr const char* unit = "org.freedesktop.systemd1.Unit";
+  constexpr const char *fired = "LastTriggerUSecMonotonic", *begun = "InactiveExitTimestampMonotonic";
+  constexpr const char *tested = "ConditionTimestampMonotonic", *asserted = "AssertTimestampMonotonic";
+  units::Bus& bus = units::Bus::shared();
+  HOLDFAST_TRY(auto own,
+               bus.properties(units::object_of(timer), {{"org.freedesktop.systemd1.Timer", fired}}, limit));
+  HOLDFAST_TRY(const auto state, units::read_state(job, limit));
+  if (!units::has_ended(state)) return false;
+  HOLDFAST_TRY(auto times, bus.properties(units::object_of(job),
+                                          {{unit, begun}, {unit, tested}, {unit, asserted}}, limit));
+  const auto has_happened = [&](const char* step) { return times[step].number >= own[fired].number; };
+  const bool is_skipped =
+      has_happened(tested) && !has_happened(asserted);  // by a condition, which is no fault
+  return !has_happened(begun) && !is_skipped;
+}
+
 Status TimerSwitch::start(const std::string& timer, const units::KeepWaiting& keep_waiting) {
   RETURN_IF_ERROR(units::start_unit(timer, keep_waiting));
   std::unique_lock lock(mutex_);

@@ -11,6 +11,10 @@ namespace holdfast {
 // Returns the job, with the control group in which it will run. Fails if the job is not a service.
 Result<units::Unit> job_of_timer(const std::string& timer, Duration limit);
 
+// True if a failed dependency or assertion has prevented the last run. The Result of the job does not show
+// that.
+Result<bool> was_run_prevented(const std::string& timer, const std::string& job, Duration limit);
+
 // Keeps a timer active between start() and stop(), except while it is suspended. Safe from any thread.
 class TimerSwitch {
  public:

@@ -27,6 +27,8 @@ TEST(Losses, ASettingOutsideTheTableIsLost) {
       ElementsAre("no-quorum-policy", "novel"));
   for (const auto& xml :
        {cib(with_meta("a", "novel=1")), cib(with_meta("a", "multiple-active=block")),
+        cib("<primitive id='a' class='stonith' type='fence_scsi'>" + meta("novel=1") + "</primitive>" +
+            dummies("b")),
         cib(wrap("group", "g", meta("novel=1") + dummies("a"))),
         cib(primitive("a", "Dummy", "", ""), "", "<op_defaults>" + meta("novel=1") + "</op_defaults>")})
     EXPECT_THAT(Imported(xml).unaccepted, ElementsAre("a")) << xml;

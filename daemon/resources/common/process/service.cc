@@ -29,6 +29,13 @@ constexpr const char* any_process = "0 0";
 // before it exits, so that the daemons can be identified as its descendants.
 constexpr const char* start_wrapper = R"("$@"; status=$?; kill -STOP $$; exit $status)";
 
+// True if the start wrapper has adopted a process that has left its session.
+bool has_adopted_daemon(const ProcessTree& tree, pid_t wrapper) {
+  for (const ProcessInfo& process : tree.processes())
+    if (process.parent == wrapper && process.session != getsid(wrapper)) return true;
+  return false;
+}
+
 }  // namespace
 
 Result<OnLapse> parse_on_lapse(const std::string& text) {
@@ -148,7 +155,10 @@ Result<ActionEnd> Service::run(Verb verb, const Call& call, Output& output, cons
   hooks.admit = [&](pid_t child) { return admit(direct = child, verb); };
   hooks.meanwhile = [&] {
     if (wrapped) track_daemons(direct);
-    orphans_->tend(tree_, direct);
+    const bool has_orphans = orphans_->tend(tree_, direct) > 0;
+    // A daemon can exit again before "start" returns.
+    if (verb == Verb::start && plan_->on_no_process == OnNoProcess::warn && !had_processes_)
+      had_processes_ = has_orphans || (wrapped && has_adopted_daemon(tree_, direct));
   };
   hooks.leave = [&] {
     if (wrapped) outside_->look();  // A start that has not finished is killed next.
