@@ -143,6 +143,8 @@ void report_attributes(Translation& t, Resource& resource) {
   for (const auto& [name, values] : resource.operations) {
     report_settings(Place::operation, values, own_entry);
     if (!resource.is_imported()) {
+      // A lock manager that no longer runs cannot fail.
+      if (is_in(resource.agent, split_words("controld clvm clvmd lvmlockd"))) continue;
       if (const std::string action = value_of(values, "on-fail");
           name != "stop" && (action == "fence" || action == "standby"))
         resource.entry->lose(fmt::format("Holdfast's own check does not act on on-fail={}.", action));
