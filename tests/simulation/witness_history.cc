@@ -225,6 +225,9 @@ class MinorityCheck {
     act((random_.chance(50) ? "wipe " : "roll-back ") + devices_[0]);
     if (!within(60'000, [&] { return is_in(devices_[0], listed(core::cluster::LostWitnesses)); }))
       return "W12: a witness that has lost data still votes";
+    // With a fixed host id, the command rightly asks for `holdfast disk reserve`, which follows after 35 s.
+    if (world_.target(devices_[0])->lun.kind().nvme == TargetKind::Nvme::fixed_host_ids)
+      world_.run(Duration::seconds(50));
     act(fmt::format("command {} QUORUM_SET - - Witnesses={}", world_.any_member(), join(devices_, ",")));
     return await_health() ? "" : "a lost witness cannot be replaced";
   }
