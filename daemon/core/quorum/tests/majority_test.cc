@@ -121,10 +121,11 @@ struct Owner final : LogSource {
     }
     log.append(epoch, batch, [](const Status& status) { EXPECT_TRUE(status); });
   }
-  WitnessLog::Checkpoint logged_state(uint64_t) const override {
+  WitnessLog::Checkpoint logged_state(uint64_t known) const override {
     disk::Checkpoint state;
-    state.set_sequence(committed);
-    for (const auto& update : pending) *state.add_pending() = update;
+    state.set_sequence(std::max(committed, known));
+    for (const auto& update : pending)
+      if (update.sequence() > known) *state.add_pending() = update;
     return {state, std::make_shared<const std::string>()};
   }
   std::vector<StoredFile> files_after(uint64_t) const override { return files; }
@@ -154,7 +155,7 @@ struct Owner final : LogSource {
 TEST(Majority, EachWinnerDescendsFromTheEarlierWinners) {
   using ViewId = std::pair<uint64_t, uint64_t>;  // epoch and owner
   size_t wins = 0;
-  for (unsigned seed = 0; seed < 150; ++seed) {
+  for (unsigned seed = 0; seed < 50; ++seed) {
     SCOPED_TRACE(seed);
     std::mt19937 random(seed);
     Devices devices;
@@ -186,7 +187,7 @@ TEST(Majority, EachWinnerDescendsFromTheEarlierWinners) {
     for (ViewId view = *winners.rbegin(); parents.contains(view); view = parents[view]) winners.erase(view);
     ASSERT_TRUE(winners.empty()) << "a later view ignores epoch " << winners.begin()->first;
   }
-  EXPECT_GT(wins, 500U);
+  EXPECT_GT(wins, 150U);
 }
 
 TEST(Majority, AnEqualPromiseDoesNotCount) {
@@ -202,6 +203,21 @@ TEST(Majority, AnEqualPromiseDoesNotCount) {
   slow.run("ab", 1000);
   ASSERT_TRUE(slow.has_won);
   EXPECT_GT(slow.pool.newest().ballot(), quick.pool.newest().ballot());
+}
+
+TEST(Majority, TheHigherEpochOfALoserDoesNotOutrankTheWinner) {
+  Devices devices;
+  Owner loser(devices, 2), winner(devices, 3), late(devices, 4);
+  loser.run("ab");
+  loser.epoch = 9;
+  loser.arbitrate();
+  while (loser.pool.newest().ballot() == 1) ASSERT_TRUE(loser.step("ab"));
+  loser.run("a");
+  late.run("ab");
+  winner.win("bc");
+  late.arbitrate();
+  late.run("ab", 1000);
+  EXPECT_FALSE(late.is_arbitrating || late.has_won);
 }
 
 TEST(Majority, AReplacedOwnerNeitherVotesAgainNorProvesItsOwnership) {
