@@ -56,6 +56,22 @@ def test_a_prevented_run_is_a_warning(cluster, tmp_path):
              lambda: {name for name in jobs if f"-u {name}.service" in str(node.status()["warnings"])} == {"asserts", "requires"})
 
 
+def test_a_job_may_start_only_the_services_that_its_timer_depends_on(cluster, tmp_path):
+    node, units = cluster.nodes[0], tmp_path / "config/systemd/user"
+    (units / "db.service").write_text("[Service]\nExecStart=/bin/sleep 1000\n")
+    (units / "job.timer").write_text("[Timer]\nOnActiveSec=1h\n")
+    node.cli("group", "create", "g")
+    node.cli("resource", "create", "db", "--group", "g", "--type", "systemd-unit", "Unit=db")
+    node.cli("resource", "create", "job", "--group", "g", "--type", "systemd-unit", "Unit=job.timer", "RestartThreshold=0")
+    for link, hint in ("OnSuccess", "ExecStartPost"), ("Requires", "Requisite"):
+        (units / "job.service").write_text(f"[Unit]\n{link}=db.service\n[Service]\nType=oneshot\nExecStart=/bin/true\n")
+        cluster.systemd.ask("daemon-reload")
+        assert hint in node.cli("group", "online", "g", check=False).stderr
+        node.cli("group", "offline", "g")
+    node.cli("resource", "set", "job", "Dependencies=db")
+    node.cli("group", "online", "g")
+
+
 def test_a_masked_job_is_only_a_warning(cluster, tmp_path):
     node, job = cluster.nodes[0], tmp_path / "config/systemd/user/job.service"
     job.write_text("[Service]\nSlice=system-dump.slice\nExecStart=/bin/true\n")

@@ -30,7 +30,7 @@ class LocationReader {
   void read(const Element& constraint) {
     Entry& entry = t_.report.add(constraint.id(), "location");
     const auto targets = targets_of(constraint, entry);
-    if (constraint.id().starts_with("cli-prefer-"))
+    if (constraint.id().starts_with("cli-prefer-") && !constraint.get("score").starts_with("-"))
       return entry.differ("The constraint is left over from a manual move.");
     if (std::ranges::none_of(targets, [&](const Members* members) { return matters(*members); })) return;
     // A move without a destination and a deliberate ban get the same id.

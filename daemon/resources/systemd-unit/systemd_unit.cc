@@ -52,12 +52,15 @@ class SystemdUnit : public sdk::Instance {
     const std::string timer = name_.ends_with(".timer") ? unit.name : "";
     if (!timer.empty()) {
       HOLDFAST_TRY(unit, startable_job(timer));
+      RETURN_IF_ERROR(
+          check_started_units(unit.name, context.all_provided("Service", "systemd-unit"), order_patience));
     }
     name_ = unit.name;  // systemd tells of its end by this one, not by an alias
     RETURN_IF_ERROR(check_data_directory(context, host_.pending("Checking the data directory.")));
     RETURN_IF_ERROR(take(unit, timer));
     RETURN_IF_ERROR(units::set_latch(name_, order_patience));
     if (!timer_.empty()) return start_timer();
+    host_.publish("Service", name_);
     // Started before its group was complete, it may use what lies below a mount point instead of what is
     // mounted there.
     if (!units::has_ended(unit)) {

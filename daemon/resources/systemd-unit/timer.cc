@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "base/strings.h"
 #include "resources/common/containers/control_group.h"
+#include "resources/common/systemd/boot.h"
 #include "resources/common/systemd/bus.h"
 #include "resources/common/systemd/end.h"
 
@@ -32,6 +34,34 @@ Result<units::Unit> job_of_timer(const std::string& timer, Duration limit) {
                                             {{"org.freedesktop.systemd1.Manager", "ControlGroup"}}, limit));
   job.control_group = manager["ControlGroup"].text + units::control_group_of(job);
   return job;
+}
+
+Status check_started_units(const std::string& job, std::vector<std::string> provided, Duration limit) {
+  provided.push_back(job);
+  for (std::vector<std::string> todo{job}; !todo.empty();) {
+    HOLDFAST_TRY(auto links, units::Bus::shared().all_properties(units::object_of(todo.back()), limit));
+    todo.pop_back();
+    if (const auto& next = links["OnSuccess"].list; !next.empty())
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot use the job {}: Holdfast cannot stop {}, which OnSuccess= starts", job,
+                              next.front()),
+                  0, "Run that step with ExecStartPost=");
+    for (const char* kind : {"Requires", "Wants", "BindsTo", "Upholds"})
+      for (const auto& name : links[kind].list) {
+        if (is_in(name, provided) || !(name.ends_with(".service") || name.ends_with(".target"))) continue;
+        provided.push_back(name);
+        HOLDFAST_TRY(const auto unit, units::read_unit(name, limit));
+        HOLDFAST_TRY(const auto boot, units::started_at_boot(unit, limit));
+        if (unit.load != "loaded" || !boot.empty()) continue;
+        if (name.ends_with(".service") && unit.type != "oneshot")
+          return fail(
+              ErrorCode::invalid_argument,
+              fmt::format("Cannot use the job {}: each run would start {} outside the cluster", job, name), 0,
+              "Add the resource of that service to Dependencies, or name the service in Requisite= instead");
+        todo.push_back(name);
+      }
+  }
+  return {};
 }
 
 Result<bool> was_run_prevented(const std::string& timer, const std::string& job, Duration limit) {
