@@ -92,3 +92,28 @@ def test_each_node_can_wipe_the_quorum(rooms):
     c = rooms[0]
     shut_down(c)
     assert [local(node, "cluster", "destroy", "--wipe-quorum", check=False).returncode for node in c.nodes] == [0, 0]
+
+
+def test_a_rebuild_finds_the_set_that_its_node_has_missed():
+    with WitnessCluster(3, quorum="lun", outside=1) as c:
+        n1, n2, n3 = c.nodes
+        n3.stop()
+        c.wait_members([n1, n2])
+        set_witnesses(n1, "node:n1", "node:n2", c.outside[0].device)
+        n1.cli("db", "set", "apps/shop", "A=late")
+        n2.stop()
+        n1.stop()
+        local(n3, "quorum", "rebuild")
+        n1.start()
+        assert c.wait_members([n1], 60)["quorum"]["witnesses"] == []
+        assert "late" in n1.cli("db", "get", "apps/shop").stdout
+
+
+def test_an_unreachable_witness_is_not_repaired_and_a_needed_witness_is_not_destroyed(rooms):
+    c, n1, n2, outside = rooms
+    outside.kill()
+    warning(n1, "witness-failed")
+    assert outside.device in local(n1, "quorum", "set", "node:n1", "node:n2", outside.device, check=False).stderr
+    n2.stop()
+    c.wait_members([n1])
+    assert "needs the witness" in local(n2, "cluster", "destroy", check=False).stderr

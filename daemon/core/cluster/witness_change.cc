@@ -55,7 +55,12 @@ void WitnessChange::on_time(Instant now) {
     finishes_at_ = std::min(finishes_at_, now + Witness::pause_max + lun_open_max);
     const auto is_current = [&](const disk::Witness& member) { return parts_.log.is_current(member.id()); };
     const auto& members = pool().newest().witnesses().current();
-    if (now >= finishes_at_ || std::all_of(members.begin(), members.end(), is_current)) publish(now, wanted);
+    if (std::all_of(members.begin(), members.end(), is_current)) return publish(now, wanted);
+    const bool is_repair =
+        joins_ == 0 && std::ranges::is_permutation(wanted, settings.get(cluster::Witnesses));
+    if (now >= finishes_at_)
+      publish(now, wanted,
+              is_repair ? with_reason("a witness cannot be repaired now", pool().problems()) : "");
     return;
   }
   if (joins_ >= joins_max)

@@ -23,7 +23,15 @@ void warn_of_witness(const api::WitnessStatus& witness, api::Status* status) {
     return warn(status, warning::witness_lost, subject,
                 fmt::format("witness {} is on an evicted node. Replace it with: {}", device,
                             recommended_set_command(*status)));
-  if (witness.state() == "lost")
+  const auto& all = status->quorum().witnesses();
+  const auto is_lost = [](const api::WitnessStatus& other) { return other.state() == "lost"; };
+  if (is_lost(witness) && 2 * std::count_if(all.begin(), all.end(), is_lost) > all.size())
+    return warn(
+        status, warning::witness_lost, subject,
+        fmt::format(
+            "witness {} has lost its data, and no majority is left. Read: holdfast quorum rebuild --help",
+            device));
+  if (is_lost(witness))
     return warn(status, warning::witness_lost, subject,
                 fmt::format("witness {} has lost its data, and no longer counts. Format it again with: {}",
                             device, quorum_set_command(witness_devices_in(*status))));

@@ -65,6 +65,20 @@ std::vector<FoundWitness> find_witnesses(const NodeConfig& config) {
   return found;
 }
 
+void add_unlisted_witnesses(NodeConfig* config) {
+  if (!config->quorum.witnesses.empty() || config->quorum.kind == "local") return;
+  constexpr int redirects_max = 16;
+  NodeConfig next = *config;
+  for (int i = 0; i < redirects_max; ++i) {
+    const auto found = own_superblock(next, read_witness_head(next));
+    if (!found) return;  // the caller reports an unusable device
+    for (const auto& witness : core::all_witnesses(found->witnesses()))
+      config->quorum.witnesses.push_back(witness.device());
+    if (found->moved_to().empty()) return;
+    next.quorum = quorum_on(*config, found->moved_to());
+  }
+}
+
 disk::Superblock newest_superblock(const std::vector<FoundWitness>& witnesses) {
   disk::Superblock newest;
   for (const auto& witness : witnesses)

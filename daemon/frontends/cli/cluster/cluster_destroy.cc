@@ -77,9 +77,14 @@ std::string left_elsewhere(const Context& context, const NodeConfig& c) {
 Status check_witness_is_spare(Context& context, const NodeConfig& c) {
   if (c.quorum.witnesses.empty() && !is_file_witness(c.quorum.device)) return {};
   const auto status = connect(context).and_then([](auto client) { return client.overview(service_timeout); });
-  if (!status || status->phase() != "member" ||
-      !is_in(c.node_name, core::survival_of(*status, core::witnesses_in(*status)).needed_nodes))
-    return {};
+  if (status && status->phase() == "member") {
+    if (!is_in(c.node_name, core::survival_of(*status, core::witnesses_in(*status)).needed_nodes)) return {};
+  } else {  // Without a member to ask, a witness that is in use counts as needed.
+    if (!exists(own_witness_data(c))) return {};
+    NodeConfig own = c;
+    own.quorum = quorum_on(c, std::string(node_witness_prefix) + c.node_name);
+    if (const auto content = context.environment.inspect_quorum(own); !content || !content->alive) return {};
+  }
   return fail(ErrorCode::busy, "the quorum needs the witness on this node", 0,
               "Move the witness with 'holdfast quorum set DEVICE...', or stop all nodes with: holdfast "
               "cluster shutdown");
@@ -176,6 +181,10 @@ int cluster_destroy(Context& context, const DestroyOptions& o) {
     return refuse({ErrorCode::permission, 0, "only root can change this host", "Run the command as root"});
   auto c = load_node_config(context.config_path);
   if (!c) return refuse(c.error());
+  if (o.wipe_quorum && c->quorum.witnesses.empty())
+    if (const auto content = context.environment.inspect_quorum(*c);
+        content && !content->superblock_text.empty())
+      add_unlisted_witnesses(&*c);
   if (auto spare = o.force ? Status() : check_witness_is_spare(context, *c); !spare)
     return refuse(spare.error());
   std::string question = fmt::format(

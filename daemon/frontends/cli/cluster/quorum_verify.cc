@@ -45,11 +45,8 @@ Result<QuorumFindings> verify_witness(const std::vector<FoundWitness>& found, co
 // Returns the findings of the newest log, with the problems of all witnesses. A usable quorum needs a
 // majority.
 Result<QuorumFindings> verify_majority(NodeConfig config, std::vector<VerifiedWitness>* verified) {
-  if (config.quorum.witnesses.empty()) {
-    auto only = verify_quorum(config);
-    if (!only || !only->head.superblock.has_witnesses()) return only;
-    config.quorum.witnesses = {public_device_name(config)};
-  }
+  add_unlisted_witnesses(&config);
+  if (config.quorum.witnesses.empty()) return verify_quorum(config);
   const auto found = find_witnesses(config);
   const disk::Superblock newest = newest_superblock(found);
   if (!newest.has_witnesses()) {
@@ -261,8 +258,9 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
       return report(c, {ErrorCode::busy, 0,
                         "Cannot rebuild the quorum: the cluster runs on node '" + status->node_name() + "'",
                         "Run on every node: systemctl stop holdfastd"});
+  add_unlisted_witnesses(&*config);
   auto own = read_state(*config, "");
-  const bool uses_log = use_newer_log(*config, &own), had_witnesses = !config->quorum.witnesses.empty();
+  const bool uses_log = use_newer_log(*config, &own);
   auto backup = o.from.empty() ? own : read_state(*config, o.from);
   if (!backup) return report(c, backup.error());
   std::vector<std::string> notes;
@@ -275,6 +273,7 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
   for (const auto& note : notes) c.err << "holdfast: " << in_one_line(note) << "\n";
   warn_of_missing_files(c, *backup);
   if (!o.device.empty()) choose_device(o.device, &*config);
+  const bool had_witnesses = !config->quorum.witnesses.empty();
   if (auto idle = check_old_witnesses(c, *config); !idle) return report(c, idle.error());
   // A holder that still writes would be robbed.
   if (auto content = c.environment.inspect_quorum(*config); content && content->alive)
