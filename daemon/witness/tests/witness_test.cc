@@ -97,7 +97,7 @@ class WitnessTest : public testing::Test {
   std::string path(const char* name) const { return directory_ + "/" + ca_.id + "/" + name; }
 
   std::string directory_ = testing::TempDir() + "witness-XXXXXX";
-  const TestCa ca_;
+  const TestCa ca_{};
   std::optional<Clusters> clusters_;
   Reply reply_;
   Instant now_{1};
