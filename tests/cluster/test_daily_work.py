@@ -15,7 +15,7 @@ MISTAKES = {
     "nfs-export": ["Clients=*", "Directory=/srv/missing"],
     "iscsi-target": ["Target=misspelt", "Initiators=*", "Dependencies=web-ip"],
     "generic-program": ["CommandLine=/bin/sleep --no-such-option"],
-    "systemd-unit": ["Unit=misspelt.socket"],
+    "systemd-unit": ["Unit=misspelt@"],
     "ocf-agent": ["Agent=ocf:heartbeat:missing"],
     "script": ["Script=/srv/missing"],
 }
