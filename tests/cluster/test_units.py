@@ -59,17 +59,32 @@ def test_a_prevented_run_is_a_warning(cluster, tmp_path):
 def test_a_job_may_start_only_the_services_that_its_timer_depends_on(cluster, tmp_path):
     node, units = cluster.nodes[0], tmp_path / "config/systemd/user"
     (units / "db.service").write_text("[Service]\nExecStart=/bin/sleep 1000\n")
+    (units / "db.socket").write_text("[Socket]\nListenStream=%t/db\n")
     (units / "job.timer").write_text("[Timer]\nOnActiveSec=1h\n")
     node.cli("group", "create", "g")
     node.cli("resource", "create", "db", "--group", "g", "--type", "systemd-unit", "Unit=db")
     node.cli("resource", "create", "job", "--group", "g", "--type", "systemd-unit", "Unit=job.timer", "RestartThreshold=0")
-    for link, hint in ("OnSuccess", "ExecStartPost"), ("Requires", "Requisite"):
-        (units / "job.service").write_text(f"[Unit]\n{link}=db.service\n[Service]\nType=oneshot\nExecStart=/bin/true\n")
+    for link, hint in ("OnSuccess=db.service", "ExecStartPost"), ("Requires=db.socket", "Requisite"), ("Requires=db.service", "Requisite"):
+        (units / "job.service").write_text(f"[Unit]\n{link}\n[Service]\nType=oneshot\nExecStart=/bin/true\n")
         cluster.systemd.ask("daemon-reload")
         assert hint in node.cli("group", "online", "g", check=False).stderr
         node.cli("group", "offline", "g")
     node.cli("resource", "set", "job", "Dependencies=db")
     node.cli("group", "online", "g")
+
+
+def test_the_timer_that_a_service_wants_stops_with_it(cluster, tmp_path):
+    node, units = cluster.nodes[0], tmp_path / "config/systemd/user"
+    (units / "db.service").write_text("[Unit]\nWants=job.timer\n[Service]\nExecStart=/bin/sleep 1000\n")
+    (units / "job.service").write_text("[Unit]\nWants=db.service\n[Service]\nType=oneshot\nExecStart=/bin/true\n")
+    (units / "job.timer").write_text("[Timer]\nOnActiveSec=1h\n")
+    cluster.systemd.ask("daemon-reload")
+    node.cli("group", "create", "g")
+    node.cli("resource", "create", "db", "--group", "g", "--type", "systemd-unit", "Unit=db")
+    node.cli("group", "online", "g")
+    wait_for("systemd starts the timer", lambda: cluster.systemd.ask("is-active", "job.timer").split() == ["active"])
+    node.cli("group", "offline", "g")
+    assert cluster.systemd.ask("is-active", "job.timer").split() == ["inactive"]
 
 
 def test_a_masked_job_is_only_a_warning(cluster, tmp_path):

@@ -46,9 +46,11 @@ Status check_started_units(const std::string& job, std::vector<std::string> prov
                   fmt::format("Cannot use the job {}: Holdfast cannot stop {}, which OnSuccess= starts", job,
                               next.front()),
                   0, "Run that step with ExecStartPost=");
-    for (const char* kind : {"Requires", "Wants", "BindsTo", "Upholds"})
+    for (const char* kind : {"Requires", "Wants", "BindsTo", "Upholds", "Triggers"})
       for (const auto& name : links[kind].list) {
-        if (is_in(name, provided) || !(name.ends_with(".service") || name.ends_with(".target"))) continue;
+        if (is_in(name, provided) ||
+            !is_in(name.substr(name.rfind('.') + 1), split("service target socket path timer", ' ')))
+          continue;
         provided.push_back(name);
         HOLDFAST_TRY(const auto unit, units::read_unit(name, limit));
         HOLDFAST_TRY(const auto boot, units::started_at_boot(unit, limit));

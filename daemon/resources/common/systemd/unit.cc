@@ -121,10 +121,20 @@ Result<Unit> read_state(const std::string& name, Duration limit) {
   HOLDFAST_TRY(const bool loaded, is_loaded(name, limit));
   if (!loaded) return Unit{.name = name, .active = "inactive", .sub = "dead"};
   Bus::Names names;
-  for (const char* property : {"Id", "ActiveState", "SubState", "Job", "TriggeredBy"})
+  for (const char* property : {"Id", "ActiveState", "SubState", "Job", "TriggeredBy", "Wants"})
     names.emplace_back(any, property);
   if (name.ends_with(".service")) names.emplace_back(service, "ControlGroup");
   HOLDFAST_TRY(Properties all, Bus::shared().properties(object_of(name), names, limit));
+  // A timer that only this unit starts counts as a trigger, with its job, which usually wants the unit.
+  for (const auto& wanted : all["Wants"].list) {
+    if (!wanted.ends_with(".timer")) continue;
+    HOLDFAST_TRY(Properties timer,
+                 Bus::shared().properties(object_of(wanted), {{any, "WantedBy"}, {any, "Triggers"}}, limit));
+    if (timer["WantedBy"].list.size() != 1) continue;
+    all["TriggeredBy"].list.push_back(wanted);
+    for (const auto& job : timer["Triggers"].list)
+      if (job != all["Id"].text) all["TriggeredBy"].list.push_back(job);
+  }
   return unit_from(name, std::move(all));
 }
 
