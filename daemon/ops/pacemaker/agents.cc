@@ -212,6 +212,7 @@ void translate_luks(Resource& resource) {
 }
 
 void translate_probe(Translation& t, Resource& resource) {
+  if (resource.is_disabled) resource.entry->lose("Holdfast runs this check although it is disabled.");
   const bool is_ping = resource.agent != "ethmonitor";
   Probe probe;
   if (is_ping) probe.hosts = split_words(parameter(resource, {"host_list"}));
@@ -327,9 +328,21 @@ void translate_service(Resource& resource) {
   if (!resource.parameters.empty()) resource.entry->differ("The parameters are ignored, as in Pacemaker.");
 }
 
+// The CIB does not name the job of a timer. By default, the job has the name of the timer.
+void report_jobs_that_are_resources(Translation& t) {
+  std::set<std::string> services;
+  for (const Resource& resource : t.resources)
+    if (resource.standard != "ocf") services.insert(resource.agent);
+  for (Resource& timer : t.resources)
+    if (const std::string job = timer.agent.substr(0, timer.agent.rfind('.'));
+        unit_type(timer.agent) == "timer" && (services.contains(job) || services.contains(job + ".service")))
+      timer.entry->lose("The timer cannot start while its job is a resource. Remove one of the two.");
+}
+
 }  // namespace
 
 void translate_agents(Translation& t) {
+  report_jobs_that_are_resources(t);
   const bool has_cluster_storage = std::ranges::any_of(t.resources, is_cluster_storage);
   const bool follows_ers =
       uses_ers_attribute(t.cib.section("constraints")) || uses_ers_attribute(t.cib.section("resources"));

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/unit_type.h"
 #include "model/configuration/gap.h"
 #include "model/properties/fields.h"
 #include "ops/pacemaker/graph.h"
@@ -75,9 +76,11 @@ bool is_refused_storage(const Resource& resource) {
   const core::Names agents{"drbd",   "drbddisk",   "Filesystem",  "LVM",    "LVM-activate",     "Raid1",
                            "mdraid", "crypt",      "ZFS",         "Lustre", "iSCSILogicalUnit", "iscsi",
                            "rbd",    "sg_persist", "mpathpersist"};
-  const bool is_mount_unit = resource.agent.ends_with(".mount") || resource.agent.ends_with(".automount");
+  // The name of a unit does not show whether it provides storage, as zfs.target does.
+  const bool is_unit = is_in(resource.standard, core::Names{"systemd", "service", "lsb"}) &&
+                       !is_in(unit_type(resource.agent), core::Names{"socket", "path", "timer"});
   return resource.fate == Resource::Fate::refused &&
-         (resource.storage.provides || is_mount_unit || is_in(resource.agent, agents));
+         (resource.storage.provides || is_unit || is_in(resource.agent, agents));
 }
 
 }  // namespace

@@ -146,8 +146,9 @@ void report_attributes(Translation& t, Resource& resource) {
       // A lock manager that no longer runs cannot fail.
       if (is_in(resource.agent, split_words("controld clvm clvmd lvmlockd"))) continue;
       if (const std::string action = value_of(values, "on-fail");
-          name != "stop" && (action == "fence" || action == "standby"))
-        resource.entry->lose(fmt::format("Holdfast's own check does not act on on-fail={}.", action));
+          !is_in(action, core::Names{"", name == "stop" ? "fence" : "restart"}))
+        resource.entry->lose(
+            fmt::format("Holdfast does this work itself, and ignores on-fail={}.", excerpt(action)));
       continue;
     }
     const auto has_time = [&values = values](const char* attribute) {

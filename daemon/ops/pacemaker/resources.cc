@@ -149,7 +149,9 @@ const Members& read_resource(Translation& t, const Element& element, const Inher
   }
   t.cib.inherit(outer.parameters, &inner.parameters);
   t.cib.inherit(outer.meta, &inner.meta);
-  if (inner.refusal.empty()) inner.refusal = container_refusal(element, inner.meta);
+  Values effective = inner.meta;
+  t.cib.inherit(t.resource_defaults, &effective);
+  if (inner.refusal.empty()) inner.refusal = container_refusal(element, effective);
   if (!inner.refusal.empty()) entry.refuse(inner.refusal);
   for (const Element& child : element.children) {
     if (!is_resource(child)) continue;
@@ -165,6 +167,11 @@ const Members& read_resource(Translation& t, const Element& element, const Inher
     placeholder.fate = Resource::Fate::refused;
   }
   for (const size_t member : members.resources) entry.concern(member);
+  // The colocations of a group use the attribute of the group, and the import uses that of its first member.
+  const auto is_critical = [](const Values& meta) { return parse_boolean(value_of(meta, "critical"), true); };
+  if (!members.resources.empty() && !is_critical(effective) &&
+      is_critical(t.resources[members.resources.front()].meta))
+    entry.lose("The meta-attribute critical=false is ignored, because the first member overrides it.");
   if (is_group) t.ties.push_back(&entry);
   if (is_group) link_members(t, members, entry);
   return members;

@@ -34,10 +34,26 @@ TEST(Losses, ASettingOutsideTheTableIsLost) {
     EXPECT_THAT(Imported(xml).unaccepted, ElementsAre("a")) << xml;
 }
 
-TEST(Losses, ARefusedMountUnitLeavesAGap) {
-  const Imported result(
-      cib(wrap("group", "g", "<primitive id='a' class='systemd' type='srv.mount'/>" + dummies("b"))));
-  EXPECT_EQ(result.gaps.size(), 1U);
+TEST(Losses, ARefusedUnitLeavesAGap) {
+  for (const std::string unit : {"srv.mount", "drbd@r0.target", "zfs.target", "dev-drbd0.device"}) {
+    const Imported result(
+        cib(wrap("group", "g", "<primitive id='a' class='systemd' type='" + unit + "'/>" + dummies("b"))));
+    EXPECT_EQ(result.gaps.size(), 1U) << unit;
+  }
+}
+
+TEST(Losses, SettingsThatOtherElementsOverrideOrReplace) {
+  for (const auto& xml :
+       {cib(wrap("clone", "a", dummies("b")), "",
+            "<rsc_defaults>" + meta("globally-unique=true") + "</rsc_defaults>"),
+        cib(wrap("group", "a", meta("critical=false") + with_meta("b", "critical=true"))),
+        cib(dummies("b") + primitive("a", "ethmonitor", "interface=eth0", meta("target-role=Stopped"))),
+        cib(dummies("b") +
+            primitive("a", "sfex", "",
+                      "<operations><op id='o' name='monitor' on-fail='ignore'/></operations>")),
+        cib("<primitive id='a' class='systemd' type='dump.timer'/><primitive id='b' class='systemd' "
+            "type='dump'/>")})
+    EXPECT_THAT(Imported(xml).unaccepted, ::testing::Contains("a")) << xml;
 }
 
 TEST(Losses, AColocationCanOverrideCritical) {
