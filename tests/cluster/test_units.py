@@ -69,8 +69,23 @@ def test_a_job_may_start_only_the_services_that_its_timer_depends_on(cluster, tm
         cluster.systemd.ask("daemon-reload")
         assert hint in node.cli("group", "online", "g", check=False).stderr
         node.cli("group", "offline", "g")
-    node.cli("resource", "set", "job", "Dependencies=db")
-    node.cli("group", "online", "g")
+    node.cli("resource", "create", "web", "--group", "g", "--type", "generic-program", "CommandLine=/bin/sleep 1000", "Dependencies=db")
+    for provider in "db", "web":
+        node.cli("resource", "set", "job", f"Dependencies={provider}")
+        node.cli("group", "online", "g")
+        node.cli("group", "offline", "g")
+
+
+def test_a_timer_starts_no_daemon_outside_the_cluster(cluster, tmp_path):
+    node, units = cluster.nodes[0], tmp_path / "config/systemd/user"
+    (units / "db.service").write_text("[Service]\nExecStart=/bin/sleep 1000\n")
+    (units / "job.service").write_text("[Service]\nType=oneshot\nExecStart=/bin/true\n")
+    (units / "job.timer").write_text("[Unit]\nRequires=db.service\n[Timer]\nOnActiveSec=1h\n")
+    cluster.systemd.ask("daemon-reload")
+    node.cli("group", "create", "g")
+    node.cli("resource", "create", "job", "--group", "g", "--type", "systemd-unit", "Unit=job.timer", "RestartThreshold=0")
+    assert "Requisite" in node.cli("group", "online", "g", check=False).stderr
+    assert cluster.systemd.ask("is-active", "db.service").split() == ["inactive"]
 
 
 def test_the_timer_that_a_service_wants_stops_with_it(cluster, tmp_path):

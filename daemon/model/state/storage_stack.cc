@@ -59,13 +59,12 @@ bool target_serves(const Tree& tree, const std::string& target, const std::strin
 
 }  // namespace
 
-std::vector<std::string> indirect_disks(const Tree& tree, const ResourceFacts& resource) {
+std::vector<std::string> indirect_providers(const Tree& tree, const ResourceFacts& resource,
+                                            std::string_view type) {
   auto all = closure_of(resource.dependencies,
                         [&](const std::string& name) { return direct_providers(tree, name); });
   for (const auto& direct : resource.dependencies) all.erase(direct);
-  std::erase_if(all, [&](const std::string& name) {
-    return tree.get(resource_path(name), resource::Type) != physical_disk::type_name;
-  });
+  std::erase_if(all, [&](const std::string& name) { return type_of(tree, name) != type; });
   return {all.begin(), all.end()};
 }
 

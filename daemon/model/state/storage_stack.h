@@ -9,8 +9,9 @@
 
 namespace holdfast::core::failover {
 
-// Returns the physical disks that `resource` depends on only through other resources.
-std::vector<std::string> indirect_disks(const Tree& tree, const ResourceFacts& resource);
+// Returns the resources of `type` that `resource` depends on only through other resources.
+std::vector<std::string> indirect_providers(const Tree& tree, const ResourceFacts& resource,
+                                            std::string_view type);
 
 // True for a file system that can start without a reserved disk. Its monitor unmounts it when the lease
 // expires, and the next owner waits `terminate_max` longer.

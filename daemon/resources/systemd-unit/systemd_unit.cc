@@ -52,8 +52,10 @@ class SystemdUnit : public sdk::Instance {
     const std::string timer = name_.ends_with(".timer") ? unit.name : "";
     if (!timer.empty()) {
       HOLDFAST_TRY(unit, startable_job(timer));
-      RETURN_IF_ERROR(
-          check_started_units(unit.name, context.all_provided("Service", "systemd-unit"), order_patience));
+      auto provided = context.all_provided("Service", "systemd-unit");
+      std::ranges::move(context.all_provided("IndirectService", "systemd-unit"),
+                        std::back_inserter(provided));
+      RETURN_IF_ERROR(check_started_units(timer, unit.name, std::move(provided), order_patience));
     }
     name_ = unit.name;  // systemd tells of its end by this one, not by an alias
     RETURN_IF_ERROR(check_data_directory(context, host_.pending("Checking the data directory.")));
@@ -116,6 +118,8 @@ class SystemdUnit : public sdk::Instance {
     RETURN_IF_ERROR(units::lift_latch(name_, order_patience));
     latch_outside({}, order_patience);
     HOLDFAST_TRY(units::Unit unit, units::read_state(name_, order_patience));
+    const bool is_idle_job =
+        !timer_.empty() && units::has_ended(unit);  // Its Result is that of the last run.
     // A socket would start it again at the next connection; not one whose stop is ordered. That is not
     // awaited: at a shutdown its turn comes after the cluster's service.
     for (const auto& trigger : unit.triggered_by)
@@ -135,7 +139,7 @@ class SystemdUnit : public sdk::Instance {
       ended = {fmt::format("{} did not stop within {} ms (StopTimeout) and was killed.", name_,
                            stop_timeout_.ms()),
                true};
-    } else if (unit.result == "timeout") {
+    } else if (unit.result == "timeout" && !is_idle_job) {
       ended = {units::what_happened(unit), true};
     } else if (units::ControlGroup(control_group()).populated()) {
       ended = {fmt::format(

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "base/unit_type.h"
 #include "resources/common/containers/control_group.h"
 #include "resources/common/systemd/boot.h"
 #include "resources/common/systemd/bus.h"
@@ -36,20 +37,20 @@ Result<units::Unit> job_of_timer(const std::string& timer, Duration limit) {
   return job;
 }
 
-Status check_started_units(const std::string& job, std::vector<std::string> provided, Duration limit) {
-  provided.push_back(job);
-  for (std::vector<std::string> todo{job}; !todo.empty();) {
+Status check_started_units(const std::string& timer, const std::string& job,
+                           std::vector<std::string> provided, Duration limit) {
+  provided.insert(provided.end(), {timer, job});
+  for (std::vector<std::string> todo{timer, job}; !todo.empty();) {
     HOLDFAST_TRY(auto links, units::Bus::shared().all_properties(units::object_of(todo.back()), limit));
     todo.pop_back();
     if (const auto& next = links["OnSuccess"].list; !next.empty())
-      return fail(ErrorCode::invalid_argument,
-                  fmt::format("Cannot use the job {}: Holdfast cannot stop {}, which OnSuccess= starts", job,
-                              next.front()),
-                  0, "Run that step with ExecStartPost=");
+      return fail(
+          ErrorCode::invalid_argument,
+          fmt::format("Cannot use {}: Holdfast cannot stop {}, which OnSuccess= starts", timer, next.front()),
+          0, "Run that step with ExecStartPost=");
     for (const char* kind : {"Requires", "Wants", "BindsTo", "Upholds", "Triggers"})
       for (const auto& name : links[kind].list) {
-        if (is_in(name, provided) ||
-            !is_in(name.substr(name.rfind('.') + 1), split("service target socket path timer", ' ')))
+        if (is_in(name, provided) || !is_in(unit_type(name), split("service target socket path timer", ' ')))
           continue;
         provided.push_back(name);
         HOLDFAST_TRY(const auto unit, units::read_unit(name, limit));
@@ -58,7 +59,9 @@ Status check_started_units(const std::string& job, std::vector<std::string> prov
         if (name.ends_with(".service") && unit.type != "oneshot")
           return fail(
               ErrorCode::invalid_argument,
-              fmt::format("Cannot use the job {}: each run would start {} outside the cluster", job, name), 0,
+              fmt::format("Cannot use {}: the timer or its job would start {} outside the cluster", timer,
+                          name),
+              0,
               "Add the resource of that service to Dependencies, or name the service in Requisite= instead");
         todo.push_back(name);
       }

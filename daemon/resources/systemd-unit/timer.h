@@ -12,9 +12,10 @@ namespace holdfast {
 // Returns the job, with the control group in which it will run. Fails if the job is not a service.
 Result<units::Unit> job_of_timer(const std::string& timer, Duration limit);
 
-// Fails if a run of the job would start a service that the cluster neither tracks nor knows to be running.
-// `provided` has the units of the resources that the timer depends on.
-Status check_started_units(const std::string& job, std::vector<std::string> provided, Duration limit);
+// Fails if the timer or its job would start a service that the cluster neither tracks nor knows to be
+// running. `provided` has the units of the resources that the timer depends on.
+Status check_started_units(const std::string& timer, const std::string& job,
+                           std::vector<std::string> provided, Duration limit);
 
 // True if a failed dependency or assertion has prevented the last run. The Result of the job does not show
 // that.

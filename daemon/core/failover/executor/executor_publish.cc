@@ -68,8 +68,15 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
   }
   // These types verify that their device is on one of their disks. The prefix keeps an indirect disk from
   // becoming their default device.
-  if (traits_of(facts.type).verifies_disks)
-    for (const auto& disk : failover::indirect_disks(tree, facts)) add_provider(disk, "Indirect");
+  const auto add_indirect = [&](std::string_view type) {
+    for (const auto& provider : failover::indirect_providers(tree, facts, type))
+      add_provider(provider, "Indirect");
+  };
+  if (traits_of(facts.type).verifies_disks) add_indirect(physical_disk::type_name);
+  // The job of a timer may use each service that stops after the timer.
+  if (facts.type == systemd_unit::type_name &&
+      tree.get(parameters_path(name), systemd_unit::Unit).ends_with(".timer"))
+    add_indirect(systemd_unit::type_name);
 }
 
 // Covers the parts of an order that can change while the resource is online.
