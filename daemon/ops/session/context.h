@@ -58,6 +58,7 @@ struct Context {
   std::istream& in;
   bool interactive = false;  // a person can answer questions
   Environment environment;
+  bool verbose = false;  // Text output includes epochs and raw database changes.
 };
 
 // Prints "holdfast: MESSAGE" and what to do next to `err` (one JSON object with --json); returns the exit
