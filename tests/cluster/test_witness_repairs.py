@@ -3,8 +3,9 @@ import json
 
 import pytest
 from hfcluster import ip_in, wait_for
+from nvme_nodes import DATA, NvmeCluster
 from test_witnesses import THREE_NODES, local, shut_down, warning
-from witnesses import WitnessCluster, set_witnesses, wait_until_current
+from witnesses import Witness, WitnessCluster, set_witnesses, wait_until_current
 
 pytestmark = pytest.mark.long
 
@@ -68,6 +69,67 @@ def test_the_same_set_repairs_a_damaged_log(trio):
     assert "unusable" in local(n1, "quorum", "verify").stdout
     set_witnesses(n1, *THREE_NODES)
     assert "nothing is damaged" in local(n1, "quorum", "verify").stdout
+
+
+def damage_files(*nodes):
+    for node in nodes:
+        overwrite(node.witness, len(node.witness.file.read_bytes()[:127 << 20].rstrip(b"\0")) - 16, 16)
+
+
+@pytest.fixture
+def with_files():
+    with WitnessCluster(3, journals=True) as c:
+        first = c.nodes[0]
+        first.sh("echo kept >/srv/settings")
+        first.start_app("CheckpointFiles=/srv/settings", "PossibleOwners=n1")
+        wait_for("the file is stored", lambda: first.json("checkpoint", "list")[0]["versions"])
+        set_witnesses(first, *THREE_NODES)
+        yield c.nodes
+
+
+def test_a_smaller_set_keeps_the_only_valid_copy_of_a_file(with_files):
+    n1, n2, _ = with_files
+    damage_files(n1, n2)
+    assert "files of" in local(n1, "quorum", "verify", check=False).stdout
+    set_witnesses(n1, "node:n2")
+    assert "nothing is damaged" in local(n1, "quorum", "verify").stdout
+
+
+def test_a_repair_fails_for_a_file_without_a_valid_copy(with_files):
+    n1 = with_files[0]
+    damage_files(*with_files)
+    assert "every witness" in local(n1, "quorum", "verify", check=False).stdout
+    assert "damaged on all" in local(n1, "quorum", "set", *THREE_NODES, check=False).stderr
+
+
+def test_the_first_file_witness_is_repaired():
+    with WitnessCluster(1) as c:
+        node = c.nodes[0]
+        overwrite(node.witness, 16384, 30 << 20)
+        assert local(node, "quorum", "verify", check=False).returncode != 0
+        set_witnesses(node, "node:n1")
+        assert "nothing is damaged" in local(node, "quorum", "verify").stdout
+
+
+def test_a_single_lun_keeps_its_format_and_claims_no_repair():
+    with WitnessCluster(1, quorum="lun") as c:
+        assert "already" in local(c.nodes[0], "quorum", "set", c.target.url, check=False).stderr
+        assert c.nodes[0].status()["quorum"]["witnesses"] == []
+
+
+def test_a_blank_sole_witness_needs_a_rebuild():
+    with WitnessCluster(1, outside=1) as c:
+        set_witnesses(c.nodes[0], c.outside[0].device)
+        c.outside[0].lose_file()
+        wait_for("the status names the remedy", lambda: "quorum rebuild" in c.nodes[0].cli("status").stdout, 15, 0.3)
+
+
+def test_two_namespaces_of_one_array_cause_a_warning():
+    with NvmeCluster(1) as c:
+        node, witness = c.nodes[0], Witness(c.nodes[0])
+        witness.start()
+        local(node, "quorum", "set", node.status()["quorum"]["device"], DATA, "node:n1")
+        wait_for("the status warns", lambda: "share an array" in node.cli("status").stdout)
 
 
 def test_a_witness_without_superblocks_is_formatted(rooms):

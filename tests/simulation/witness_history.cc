@@ -4,6 +4,7 @@
 
 #include "base/strings.h"
 #include "base/version.h"
+#include "model/lun/store.h"
 
 namespace holdfast::sim {
 namespace {
@@ -166,13 +167,15 @@ class MinorityCheck {
     devices_ = world_.witness_devices();
     if (devices_.size() < 3) return "";
     shuffle_items(random_, devices_);
-    switch (random_.below(4)) {
+    switch (random_.below(5)) {
       case 0:
         return survives_dead_minority();
       case 1:
         return replaces_lost_witness();
       case 2:
         return survives_damaged_log();
+      case 3:
+        return keeps_files_in_smaller_set();
       default:
         return starts_at_once_after_shutdown();
     }
@@ -246,6 +249,18 @@ class MinorityCheck {
     for (size_t i = devices_.size() / 2; i + 1 < devices_.size(); ++i)
       act("slow-writes " + devices_[i] + " 30");
     return await_health() ? world_.missing_updates() : "W11: one damaged log stops the cluster";
+  }
+
+  // Only the witnesses that leave have valid files.
+  std::string keeps_files_in_smaller_set() {
+    devices_.resize(devices_.size() - 2);
+    for (const auto& device : devices_)
+      for (const auto& version : core::versions_of(member().tree(), "app"))
+        world_.target(device)->lun.poke(version.place.offset_bytes, "rot");
+    act(fmt::format("command {} QUORUM_SET - - Witnesses={}", world_.any_member(), join(devices_, ",")));
+    if (!within(30'000, [&] { return listed(core::cluster::Witnesses) == devices_; }))
+      return "the set does not shrink";
+    return within(5000, [&] { return world_.missing_files().empty(); }) ? "" : world_.missing_files();
   }
 
   // Each machine loses its power as soon as holdfastd has exited.

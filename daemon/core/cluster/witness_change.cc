@@ -23,6 +23,7 @@ tl::unexpected<Error> unusable(const std::string& device, const Error& cause) {
 
 void WitnessChange::on_view() {
   ++views_;
+  reached_at_ = {};
   failing_since_.clear();
   pool().set_candidates({});
   look_again();
@@ -34,7 +35,7 @@ void WitnessChange::on_time(Instant now) {
   const Tree::Key& settings = parts_.host.database().key("cluster");
   const Devices wanted = settings.get(cluster::WantedWitnesses);
   if (wanted.empty()) joins_ = 0;
-  if (wanted.empty() || is_running_) finishes_at_ = Instant::infinite();
+  if (wanted.empty() || is_running_) reached_at_ = {};
   Devices named = settings.get(cluster::Witnesses);
   if (!named.empty()) pool().activate();
   named.insert(named.end(), wanted.begin(), wanted.end());
@@ -49,24 +50,41 @@ void WitnessChange::on_time(Instant now) {
   }
   if (mark_lost_witnesses()) return;
   if (wanted.empty() || is_running_) return publish(now);
-  if (is_reached(wanted)) {
-    if (finishes_at_ == Instant::infinite() && joins_ == 0) parts_.log.repair();
-    // A witness that has just returned may turn out to be lost, and must then be formatted.
-    finishes_at_ = std::min(finishes_at_, now + Witness::pause_max + lun_open_max);
-    const auto is_current = [&](const disk::Witness& member) { return parts_.log.is_current(member.id()); };
-    const auto& members = pool().newest().witnesses().current();
-    if (std::all_of(members.begin(), members.end(), is_current)) return publish(now, wanted);
-    const bool is_repair =
-        joins_ == 0 && std::ranges::is_permutation(wanted, settings.get(cluster::Witnesses));
-    if (now >= finishes_at_)
-      publish(now, wanted,
-              is_repair ? with_reason("a witness cannot be repaired now", pool().problems()) : "");
-    return;
-  }
+  if (is_reached(wanted)) return finish(now, wanted);
   if (joins_ >= joins_max)
     return publish(now, wanted, "the new witnesses answer too slowly, or the membership keeps changing");
   is_running_ = true;
   parts_.successor.push([this, wanted, view = views_] { return job(wanted, view); });
+}
+
+// Ends a change whose set is in place. A change that has needed no join is a repair.
+void WitnessChange::finish(Instant now, const Devices& wanted) {
+  if (!pool().is_active())
+    return publish(now, wanted,
+                   "that LUN is already the only witness. Check it with: holdfast quorum verify");
+  if (reached_at_.is_never()) {
+    if (joins_ == 0 && !parts_.log.repair()) return;
+    reached_at_ = now;
+  }
+  bool is_complete = true, is_repairing = false;
+  for (const auto& member : pool().newest().witnesses().current())
+    if (!parts_.log.is_current(member.id()))
+      is_complete = false;
+    else if (joins_ == 0 && !parts_.log.is_repaired(member.id()))
+      is_repairing = true;
+  // A witness that has just returned may turn out to be lost, and must then be formatted.
+  const Duration limit = is_repairing ? witness_copy_max : Witness::pause_max + lun_open_max;
+  is_complete = is_complete && !is_repairing;
+  if (!is_complete && now - reached_at_ < limit) return;
+  // The next owner of an interrupted change also has no joins, but finds the old set in the database.
+  const Devices before = parts_.host.database().get("cluster", cluster::Witnesses);
+  if (joins_ != 0 || !(before.empty() || std::ranges::is_permutation(wanted, before)))
+    return publish(now, wanted);
+  publish(now, wanted,
+          !is_complete ? with_reason("a witness cannot be repaired now", pool().problems())
+          : parts_.log.has_lost_files()
+              ? "checkpointed files are damaged on all witnesses. List them with: holdfast quorum verify"
+              : "");
 }
 
 void WitnessChange::write_set(disk::WitnessSet set) const {
@@ -96,7 +114,9 @@ const disk::Witness* WitnessChange::usable_member(const std::string& device) con
 }
 
 bool WitnessChange::is_reached(const Devices& wanted) const {
-  if (!pool().is_active()) return wanted == Devices{parts_.host.quorum_device()};
+  // A repair needs format 2, but a single LUN keeps the format of earlier releases.
+  if (!pool().is_active())
+    return wanted == Devices{parts_.host.quorum_device()} && !is_file_witness(wanted.front());
   return std::ssize(wanted) == pool().newest().witnesses().current_size() &&
          std::all_of(wanted.begin(), wanted.end(), [&](const auto& device) { return usable_member(device); });
 }
@@ -137,6 +157,7 @@ void WitnessChange::publish(Instant now, const Devices& finished, const std::str
                                      : fmt::format("these witnesses have failed: {}", join(failed, ", "));
   if (!paths.empty()) cause += ", and a member cannot reach a current witness";
   if (!finished.empty()) {
+    reached_at_ = {};
     edit.require_equal("cluster", cluster::WantedWitnesses, finished)
         .unset("cluster", cluster::WantedWitnesses);
     if (!problem.empty()) edit.set("cluster", cluster::QuorumReplaceProblem, problem);
@@ -146,7 +167,10 @@ void WitnessChange::publish(Instant now, const Devices& finished, const std::str
   }
   parts_.host.event("QUORUM_DEVICE", "quorum", "", join(all, ", "), cause);
   is_proposing_ = true;
-  parts_.host.propose(edit.done(), cause, [this](const Status&) { is_proposing_ = false; });
+  parts_.host.propose(edit.done(), cause, [this, is_end = !finished.empty()](const Status& done) {
+    is_proposing_ = false;
+    if (done && is_end) joins_ = 0;  // The next change may arrive before the next check.
+  });
 }
 
 Task<void> WitnessChange::job(Devices wanted, uint64_t view) {
@@ -205,16 +229,19 @@ Task<Status> WitnessChange::prepare(const Devices& wanted, uint64_t view) {
   co_await device_.close();
   const Instant begun = parts_.successor.now();
   Instant copied_at = begun;
+  bool has_begun_repair = false;
   while (view == views_ && parts_.host.ready()) {
-    const std::string why = why_not_ready(set);
+    // A witness that leaves may have the only valid copy of a file.
+    has_begun_repair = has_begun_repair || parts_.log.repair();
+    const std::string why = has_begun_repair ? why_not_ready(set) : "too many updates are pending";
     if (why.empty()) {
       ++joins_;
       write_set(std::move(set));
       break;
     }
     const Instant now = parts_.successor.now();
-    for (const auto& candidate : candidates)
-      if (pool().problem_of(candidate).empty() && !parts_.log.is_current(candidate.id())) copied_at = now;
+    for (const auto& member : set.next())
+      if (pool().problem_of(member).empty() && !parts_.log.is_repaired(member.id())) copied_at = now;
     if (now - begun > witness_copy_max || now - copied_at > witness_search_max)
       co_return fail(ErrorCode::timeout, why);
     co_await parts_.successor.sleep(regroup_tick);
@@ -274,7 +301,7 @@ Task<Result<disk::Witness>> WitnessChange::format(std::string device, const disk
 
 // Returns an empty string if both sets can take effect.
 std::string WitnessChange::why_not_ready(const disk::WitnessSet& set) const {
-  const auto is_current = [&](const disk::Witness& member) { return parts_.log.is_current(member.id()); };
+  const auto is_current = [&](const disk::Witness& member) { return parts_.log.is_repaired(member.id()); };
   for (const auto& member : set.next()) {
     const auto is_same = [&](const disk::Witness& other) { return other.id() == member.id(); };
     const bool is_new = std::none_of(set.current().begin(), set.current().end(), is_same);

@@ -38,6 +38,7 @@ class WitnessChange {
   bool mark_lost_witnesses() const;
   const disk::Witness* usable_member(const std::string& device) const;
   bool is_reached(const Devices& wanted) const;
+  void finish(Instant now, const Devices& wanted);
   // Ends the change to `finished`, if it is not empty.
   void publish(Instant now, const Devices& finished = {}, const std::string& problem = {});
 
@@ -54,7 +55,7 @@ class WitnessChange {
   bool is_running_ = false, is_proposing_ = false;
   int joins_ = 0;  // attempts at step 3 of the present change
   Instant next_check_;
-  Instant finishes_at_ = Instant::infinite();     // even if a witness of the wanted set is not current
+  Instant reached_at_;                            // when this view first had the wanted set
   std::map<std::string, Instant> failing_since_;  // by device or path
 };
 

@@ -39,7 +39,7 @@ void MajorityLog::reset() {
   for (WitnessLog& log : logs_) log.stop();
   waiters_.clear();
   since_adopted_.reset();
-  durable_ = 0;
+  durable_ = repair_serial_ = 0;
 }
 
 void MajorityLog::recover(const disk::Superblock& superblock, RecoverOptions options,
@@ -127,11 +127,17 @@ void MajorityLog::broadcast(const WitnessLog::Work& work, Done done) {
   }
 }
 
+bool MajorityLog::fits_slot(const WitnessLog::Checkpoint& checkpoint) const {
+  return checkpoint.state.ByteSizeLong() + checkpoint.tree->size() + 2 * block_bytes <=
+         superblock_.checkpoint_size_bytes();
+}
+
 // W10
 void MajorityLog::catch_up(WitnessLog& log) {
   const Position has = position_of(log);
   const bool is_whole = log.is_intact() && !log.found().renew && has.second >= log.witness().logged;
   const auto add_files_after = [&](uint64_t sequence) {
+    if (repair_serial_ != 0) sequence = 0;  // The witness may have missed the repair.
     for (const StoredFile& file : source_.files_after(sequence)) log.add(file);
   };
   if (is_whole && has == adopted_ && since_adopted_ && log.log().fits(since_adopted_->bytes.size(), 1)) {
@@ -141,12 +147,8 @@ void MajorityLog::catch_up(WitnessLog& log) {
   if (is_whole) committed_ = std::max(committed_, std::min(log.found().committed, last_.second));
   WitnessLog::Checkpoint checkpoint = source_.logged_state(committed_);
   disk::Checkpoint& state = checkpoint.state;
-  const auto fits_slot = [&] {
-    return state.ByteSizeLong() + checkpoint.tree->size() + 2 * block_bytes <=
-           superblock_.checkpoint_size_bytes();
-  };
   const uint64_t has_files = is_whole ? log.found().committed : 0;
-  if (fits_slot()) {
+  if (fits_slot(checkpoint)) {
     add_files_after(has_files);
     checkpoint.restart = RecordId{last_.first, last_.second, 0};
     return log.add(std::move(checkpoint), serial_);
@@ -156,7 +158,7 @@ void MajorityLog::catch_up(WitnessLog& log) {
   const uint64_t shared = state.sequence() + static_cast<uint64_t>(state.pending_size());
   const bool can_append =
       !state.pending().empty() && shared == has.second && log.log().fits(missing.ByteSizeLong(), 1);
-  if (!is_whole || (!can_append && !fits_slot()))
+  if (!is_whole || (!can_append && !fits_slot(checkpoint)))
     return log.witness().on_failure("the witness can catch up only after the pending updates have committed");
   add_files_after(has_files);
   // Only that record may show the new epoch.
@@ -165,13 +167,25 @@ void MajorityLog::catch_up(WitnessLog& log) {
   log.add(WitnessLog::Record{missing}, serial_);
 }
 
-void MajorityLog::repair() {
-  if (phase_ != Phase::appending) return;
-  const Done ignored = [](const Status&) {};  // a write never fails
-  for (const StoredFile& file : source_.files_after(0)) broadcast(file, ignored);
+bool MajorityLog::repair() {
+  if (phase_ != Phase::appending) return false;
   auto state = source_.logged_state(committed_);
+  if (!fits_slot(state)) return false;
+  const Done ignored = [](const Status&) {};  // a write never fails
+  for (const StoredFile& file : source_.files_after(0)) {
+    for (WitnessLog& log : logs_) log.forget_write(file);
+    broadcast(file, ignored);
+  }
   state.restart = RecordId{last_.first, last_.second, 0};
   for (int slot = 0; slot < 2; ++slot) broadcast(state, ignored);
+  repair_serial_ = serial_;
+  return true;
+}
+
+bool MajorityLog::has_lost_files() const {
+  return std::ranges::any_of(source_.files_after(0), [&](const StoredFile& file) {
+    return std::ranges::any_of(logs_, [&](const WitnessLog& log) { return log.lacks(file); });
+  });
 }
 
 void MajorityLog::write_file(uint64_t offset_bytes, std::string content, Done done) {
@@ -219,10 +233,18 @@ void MajorityLog::on_time() {
       log.witness().logged = std::min(durable_, log.log().last_sequence());
 }
 
-bool MajorityLog::is_current(uint64_t witness_id) const {
+bool MajorityLog::has_completed(uint64_t witness_id, uint64_t serial) const {
   return std::any_of(logs_.begin(), logs_.end(), [&](const WitnessLog& log) {
-    return log.witness().id == witness_id && log.serial() != 0;
+    return log.witness().id == witness_id && log.serial() >= serial;
   });
+}
+
+bool MajorityLog::is_current(uint64_t witness_id) const {
+  return has_completed(witness_id, 1);
+}
+
+bool MajorityLog::is_repaired(uint64_t witness_id) const {
+  return repair_serial_ != 0 && has_completed(witness_id, repair_serial_);
 }
 
 uint64_t MajorityLog::used_bytes() const {

@@ -45,7 +45,12 @@ class MajorityLog final : public UpdateLog {
   void write_file(uint64_t offset_bytes, std::string content, Done done);
   void read_file(StoredFile file, OnFileRead done) { read_stored_file(pool_, file, std::move(done)); }
   // Checks the files on each witness, and rewrites its log and both checkpoints before the next update.
-  void repair();
+  // Returns false, and does nothing, until the pending updates fit into a checkpoint.
+  bool repair();
+  // True if the witness is current, and has completed the last repair of this view.
+  bool is_repaired(uint64_t witness_id) const;
+  // True if no reachable witness had a valid copy of a file that is in use.
+  bool has_lost_files() const;
   // True if the witness has caught up, and follows the log.
   bool is_current(uint64_t witness_id) const;
   // Call this after every event. It runs the callbacks.
@@ -62,6 +67,8 @@ class MajorityLog final : public UpdateLog {
   template <typename Predicate>
   bool majority(const Predicate& counts) const;
   static Position position_of(WitnessLog& log);
+  bool fits_slot(const WitnessLog::Checkpoint& checkpoint) const;
+  bool has_completed(uint64_t witness_id, uint64_t serial) const;
   void adopt();
   void catch_up(WitnessLog& log);
   void broadcast(const WitnessLog::Work& work, Done done);
@@ -81,6 +88,7 @@ class MajorityLog final : public UpdateLog {
   // The records since `adopted_`, while they are few. They spare a slower witness the checkpoint.
   std::optional<SerializedBatch> since_adopted_;
   uint64_t serial_ = 0;
+  uint64_t repair_serial_ = 0;  // of the last work of repair()
   std::deque<Waiter> waiters_;
 };
 

@@ -34,6 +34,7 @@ void WitnessLog::stop() {
   found_ = {};
   backlog_.clear();
   written_.clear();
+  lacking_.clear();
   serial_ = backlog_bytes_ = 0;
   is_busy_ = false;
 }
@@ -131,12 +132,16 @@ bool WitnessLog::has_written(const StoredFile& file) const {
 void WitnessLog::begin(StoredFile& file, uint64_t serial) {
   const auto done = completion(serial);
   const bool is_fresh = has_written(file);
-  written_.erase(file.place.offset_bytes);
+  forget_write(file);
+  lacking_.erase({file.place.offset_bytes, file.crc});
   if (is_fresh) return done({});
   const auto copy = [this, file, done, start = starts_](Result<std::string> data) {
     if (start != starts_) return;
     // The file is damaged everywhere, or a later update has dropped it. A reader reports the damage.
-    if (!data && data.error().code == ErrorCode::corrupt) return done({});
+    if (!data && data.error().code == ErrorCode::corrupt) {
+      lacking_.emplace(file.place.offset_bytes, file.crc);
+      return done({});
+    }
     if (!data) return done(fail(data.error()));
     const auto content = std::make_shared<const std::string>(std::move(*data));
     auto place = backlog_.begin();

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <variant>
 
 #include "core/log/file_reads.h"
@@ -51,6 +52,10 @@ class WitnessLog {
   bool is_idle() const { return state_ == State::following && !is_busy_ && backlog_.empty(); }
   // True if all chunks of the file were written since the start.
   bool has_written(const StoredFile& file) const;
+  // Makes the next check of the file read it.
+  void forget_write(const StoredFile& file) { written_.erase(file.place.offset_bytes); }
+  // True if the last check of the file found no valid copy.
+  bool lacks(const StoredFile& file) const { return lacking_.contains({file.place.offset_bytes, file.crc}); }
 
  private:
   struct Item {
@@ -80,6 +85,7 @@ class WitnessLog {
   bool is_busy_ = false;
   std::map<uint64_t, StoredFile>
       written_;  // by offset: the part of each file that was written since the start
+  std::set<std::pair<uint64_t, uint32_t>> lacking_;  // offsets and checksums
 };
 
 }  // namespace holdfast::core

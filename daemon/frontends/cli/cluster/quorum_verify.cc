@@ -62,6 +62,7 @@ Result<QuorumFindings> verify_majority(NodeConfig config, std::vector<VerifiedWi
   QuorumFindings best;
   std::vector<std::string> problems;
   std::set<uint64_t> good;
+  bool has_all_files = false;
   for (const auto& witness : core::all_witnesses(newest.witnesses())) {
     QuorumFindings one;
     if (auto read = verify_witness(found, witness))
@@ -70,10 +71,12 @@ Result<QuorumFindings> verify_majority(NodeConfig config, std::vector<VerifiedWi
       one.problems = {read.error().message};
     for (const auto& problem : one.problems) problems.push_back(with_reason(witness.device(), problem));
     verified->push_back({witness.device(), one.usable, one.last_sequence});
+    has_all_files = has_all_files || (one.usable && !one.files_damaged);
     if (one.usable) good.insert(witness.id());
     if (rank(one) > rank(best)) best = std::move(one);
   }
   best.head.superblock = newest;
+  best.files_damaged = !has_all_files;
   best.problems = std::move(problems);
   best.alive = std::ranges::any_of(found, &FoundWitness::alive);
   best.usable =
@@ -82,6 +85,9 @@ Result<QuorumFindings> verify_majority(NodeConfig config, std::vector<VerifiedWi
 }
 
 const char* conclusion(const QuorumFindings& f, bool has_several) {
+  if (has_several && f.usable && f.files_damaged)
+    return "The cluster can start, but every witness has damaged files. 'holdfast quorum set' repairs a file "
+           "only if a witness has a valid copy.";
   if (has_several)
     return !f.usable ? "The cluster cannot start: too few witnesses are valid. Repair them, or read: "
                        "holdfast quorum rebuild --help"
