@@ -53,15 +53,16 @@ struct LunResult {
   uint64_t token = 0;
   ErrorCode code = ErrorCode::ok;
   std::string message;
-  std::string data;                     // read
-  ReservationKey holder;                // read_reservation: 0 = none
-  bool write_exclusive = false;         // read_reservation: of type 1
-  bool holder_known = false;            // the reservation was read
-  std::vector<ReservationKey> keys;     // read_keys
-  uint64_t lun_bytes = 0;               // open
-  bool preempt_and_abort = false;       // open: the target has the command
-  bool write_protected = false;         // open
-  std::vector<std::string> identities;  // open
+  std::string data;                         // read
+  ReservationKey holder;                    // read_reservation: 0 = none
+  bool write_exclusive = false;             // read_reservation: of type 1
+  bool holder_known = false;                // the reservation was read
+  std::vector<ReservationKey> keys;         // read_keys
+  uint64_t lun_bytes = 0;                   // open
+  bool preempt_and_abort = false;           // open: the target has the command
+  bool write_protected = false;             // open
+  std::vector<std::string> identities;      // open
+  std::vector<std::string> storage_system;  // open: the names of the array
   bool ok() const { return code == ErrorCode::ok; }
   // True if the session broke, so that the outcome is unknown.
   bool session_lost() const {

@@ -47,6 +47,7 @@ void LunQueue::on_result(LunResult result, Instant now) {
       ++session;
       lun_bytes = result.lun_bytes;
       identities = result.identities;
+      storage_system = result.storage_system;
       preempt_and_abort = result.preempt_and_abort;
     }
   } else if (result.session_lost() || await->op.kind == LunOp::Kind::close) {

@@ -54,6 +54,7 @@ class LunQueue {
   bool open = false;
   uint64_t session = 0;
   uint64_t lun_bytes = 0;
+  std::vector<std::string> storage_system;
   std::vector<std::string> identities;
   bool preempt_and_abort = false;
   std::string last_error;

@@ -29,7 +29,8 @@ std::vector<FailureDomain> failure_domains(const api::Status& status,
       domains.back().names.push_back(address.substr(address.find('=') + 1));
   }
   for (const auto& witness : witnesses) {
-    const auto names = host_names_of(witness.device());
+    auto names = host_names_of(witness.device());
+    names.insert(names.end(), witness.storage_system().begin(), witness.storage_system().end());
     const auto known = std::ranges::find_if(domains, [&](const auto& domain) {
       return std::ranges::find_first_of(names, domain.names) != names.end();
     });

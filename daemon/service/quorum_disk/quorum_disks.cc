@@ -2,6 +2,9 @@
 #include <map>
 #include "base/crc32c.h"
 #include "base/disk_identity.h"
+#include "base/text/utf8.h"
+#include "iscsi/block/disk_name.h"
+#include "iscsi/block/storage_system.h"
 #include "iscsi/nvme/tcp_paths.h"
 #include "journal/journal.h"
 #include "storage/quorum/open_lun.h"
@@ -11,8 +14,13 @@ namespace {
 
 using PathErrors = std::map<std::string, std::string>;
 
-auto completion(const std::function<void(core::Event)>& report) {
-  return [report](core::LunResult result) { report(core::LunCompleted{std::move(result)}); };
+// Returns nothing for a file, and for a disk that has disappeared since it was opened.
+std::vector<std::string> array_names_of(const std::string& device) {
+  std::vector<std::string> names;
+  if (const auto found =
+          disk::identify(device).and_then([](const auto& name) { return disk::find_paths(name); }))
+    for (const auto& name : disk::storage_system_names(*found)) names.push_back(to_utf8(name));
+  return names;
 }
 
 nvme::Records records_of(const NodeConfig& config) {
@@ -75,15 +83,21 @@ QuorumDisk& QuorumDisks::disk_of(uint8_t slot) {
   auto& disk = disks_.at(slot);
   if (disk) return *disk;
   const bool is_first = slot == core::first_slot;
-  const auto find = [config = config_, slot, peers = peers_,
+  const auto opened = std::make_shared<std::string>();  // the device; used only by the thread of the slot
+  const auto find = [config = config_, slot, opened, peers = peers_,
                      paths =
                          is_first ? paths_ : std::make_shared<scsi::PathBoard>()](const std::string& device) {
     NodeConfig other = config;
     if (!device.empty()) other.quorum = quorum_on(config, device);
+    *opened = other.quorum.device;
     return make_quorum_lun(other, session_of(slot, device), paths, records_of(config), peers);
   };
-  disk = std::make_unique<QuorumDisk>(is_first ? find("").value_or(nullptr) : nullptr, completion(report_),
-                                      find, fence_maker(config_), pending_);
+  const auto completion = [opened, report = report_](core::LunResult result) {
+    if (result.lun_bytes != 0) result.storage_system = array_names_of(*opened);
+    report(core::LunCompleted{std::move(result)});
+  };
+  disk = std::make_unique<QuorumDisk>(is_first ? find("").value_or(nullptr) : nullptr, completion, find,
+                                      fence_maker(config_), pending_);
   return *disk;
 }
 
