@@ -145,6 +145,11 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
     *silent_since = seen->changed_at;
     return {};
   }
+  if (!written_since_.is_never() && seen->changed_at - written_since_ > head_fresh_max)
+    return fmt::format(
+        "{} is alive and writes to the quorum, but this node does not hear it. Check the network, its MTU "
+        "and the firewall",
+        events_.node_name(NodeId{superblock.holder()}));
   return fmt::format(
       "the cluster did not shut down cleanly. Waiting {} s more for signs of another running node, unless "
       "all nodes appear first",
@@ -154,6 +159,10 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
 void Membership::tick_joining(Instant now) {
   if (phase_ == Phase::forming || regroup_) return;
   formed_over_ = {};
+  if (const auto& seen = quorum_.observation(); !seen || now - seen->changed_at > head_fresh_max)
+    written_since_ = {};
+  else if (written_since_.is_never())
+    written_since_ = seen->changed_at;
   std::string why = why_not_form(now, &formed_over_);
   if (!why.empty()) {
     phase_reason_ = why;

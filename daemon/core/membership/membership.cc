@@ -7,14 +7,6 @@
 #include "model/properties/bounds.h"
 
 namespace holdfast::core {
-namespace {
-
-// A heartbeat lists a witness that has returned with older data under this id, which no witness has.
-uint64_t gone_back(uint64_t witness_id) {
-  return ~witness_id;
-}
-
-}  // namespace
 
 std::string MembershipEvents::node_names(NodeSet nodes) const {
   std::string out;
@@ -130,6 +122,7 @@ bool Membership::note_peer(PeerInfo& peer, Incarnation incarnation, int network,
   peer.disk_epoch = hb.disk_epoch();
   peer.disk_ballot = hb.disk_ballot();
   peer.witnesses.assign(hb.witnesses().begin(), hb.witnesses().end());
+  peer.rolled_back_witnesses.assign(hb.rolled_back_witnesses().begin(), hb.rolled_back_witnesses().end());
   peer.quorum_created_ms = hb.quorum_created_ms();
   if (hb.has_replica()) peer.replica = hb.replica();
   peer.diverged = NodeSet(hb.diverged());
@@ -368,7 +361,8 @@ wire::Heartbeat Membership::make_heartbeat(Instant now) const {
   hb.set_disk_ballot(quorum_.witnesses().newest().ballot());
   for (const Witness& witness : quorum_.witnesses().slots())
     if (witness.answers && witness.id != 0)
-      hb.add_witnesses(quorum_.witnesses().has_gone_back(witness.id) ? gone_back(witness.id) : witness.id);
+      quorum_.witnesses().has_gone_back(witness.id) ? hb.add_rolled_back_witnesses(witness.id)
+                                                    : hb.add_witnesses(witness.id);
   NodeSet heard = NodeSet::of(self_);
   for (const auto& [id, peer] : peers_)
     if (heard_recently(id, now) && peer.phase != Phase::leaving) heard.add(id);
@@ -622,7 +616,7 @@ bool Membership::reaches_witness(NodeId member, uint64_t id) const {
 bool Membership::has_gone_back(uint64_t witness_id) const {
   return quorum_.witnesses().has_gone_back(witness_id) || std::ranges::any_of(peers_, [&](const auto& peer) {
            return view_.contains(peer.first, peer.second.incarnation) &&
-                  is_in(gone_back(witness_id), peer.second.witnesses);
+                  is_in(witness_id, peer.second.rolled_back_witnesses);
          });
 }
 

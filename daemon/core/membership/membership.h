@@ -91,6 +91,7 @@ struct PeerInfo {
   NodeSet heard;
   uint64_t disk_epoch = 0, disk_ballot = 0;
   std::vector<uint64_t> witnesses;  // The ids of those that it reaches.
+  std::vector<uint64_t> rolled_back_witnesses;
   uint64_t quorum_created_ms = 0;
   wire::ReplicaState replica;
   NodeSet diverged;
@@ -305,8 +306,9 @@ class Membership {
   // The holder and the superblock's view at the last attempt to form.
   ReservationKey found_holder_;
   Predecessor found_over_;
-  Instant formed_over_;  // The last disk heartbeat of the silent view that this view replaced.
-  Instant leave_at_;     // When to leave after being pruned or defeated.
+  Instant written_since_;  // Since when this node, outside a view, has seen steady writes to the quorum.
+  Instant formed_over_;    // The last disk heartbeat of the silent view that this view replaced.
+  Instant leave_at_;       // When to leave after being pruned or defeated.
   std::string leave_reason_;
   uint64_t lost_epoch_ = 0;
   uint64_t highest_promise_ = 0;  // R2, across all regroups of this incarnation.
