@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "holdfast/api_json.h"
 #include "model/codes/released_text.h"
+#include "model/health/health.h"
 
 namespace holdfast::client {
 namespace {
@@ -32,6 +33,29 @@ Json warning_details(const api::Status& status) {
                    {"group", w.group()},
                    {"resource", w.resource()}});
   return out;
+}
+
+Json health_json(const core::Health& health) {
+  Json services = Json::array(), problems = Json::array();
+  for (const auto& s : health.services)
+    services.push_back({{"name", s.name},
+                        {"state", code_of(s.state)},
+                        {"state_text", words_of(s.state)},
+                        {"severity", code_of(severity_of(s.state))},
+                        {"owner", s.owner},
+                        {"cause", s.cause},
+                        {"next", s.next}});
+  for (const auto& p : health.problems)
+    problems.push_back({{"severity", code_of(p.severity)},
+                        {"code", p.code},
+                        {"text", p.text},
+                        {"next", p.next},
+                        {"services", p.services},
+                        {"details", p.details}});
+  return {{"severity", code_of(health.severity)},
+          {"summary", health.summary},
+          {"services", services},
+          {"problems", problems}};
 }
 
 }  // namespace
@@ -216,7 +240,8 @@ Json to_json(const api::Status& s) {
           {"counters", counters},
           {"cluster_properties", to_json(s.cluster_properties())},
           {"warnings", list(s.warnings())},
-          {"warning_details", warning_details(s)}};
+          {"warning_details", warning_details(s)},
+          {"health", health_json(core::assess_health(s))}};
 }
 
 Json to_json(const api::Event& e) {

@@ -139,9 +139,9 @@ api::Status Node::host_status() {
   }
   const std::string& node = runtime_.config().node_name;
   for (const auto& problem : logins_.problems(uptime_now()))
-    core::warn(
-        &status, core::warning::login_failed, {.node = node},
-        fmt::format("node '{}' {}. holdfastd keeps trying. Check the array and its network", node, problem));
+    core::warn(&status, core::warning::login_failed, {.node = node},
+               fmt::format("node '{}' {}. holdfastd keeps trying", node, problem),
+               "Check the array and its network");
   return status;
 }
 

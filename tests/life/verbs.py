@@ -21,7 +21,7 @@ WITHOUT_ACTION = {
     "witness remove": "runs on a machine outside the cluster",
     "cluster check": f"changes something only with --disk, which {BLOCK_DEVICE}",
     "checkpoint copies": "--remove deletes the saved copies, which the rule 'nothing lost' reads",
-    "alert test": "sends a message, and changes nothing in the cluster",
+    "alert test": "sends a message, and records only its result",
     "resource-type test": "runs a plug-in outside the cluster",
 } | dict.fromkeys(("group prepare", "disk probe", "disk reserve", "disk release", "disk grow", "disk dismount"), BLOCK_DEVICE)
 #: The rule 'truthful' has no promise for these verbs.

@@ -4,6 +4,8 @@
 
 #include "base/strings.h"
 
+#include "model/health/health.h"
+
 namespace holdfast::sim {
 namespace {
 
@@ -163,6 +165,13 @@ std::string TruthfulRule::compare(const api::Status& status) const {
     if (state == (runs ? core::ResourceState::offline : core::ResourceState::online))
       return fmt::format("{} is shown as {}", shown.name(), shown.state_text());
   }
+  const auto members =
+      std::ranges::count_if(status.nodes(), [](const auto& node) { return node.state_text() != "Down"; });
+  for (const auto& service : core::assess_health(status).services)
+    if (service.cause.empty() ||
+        (service.state == core::ServiceState::is_protected && members < 2 && !service.owner.empty()))
+      return fmt::format("{} is shown as {}, with the cause '{}'", service.name, words_of(service.state),
+                         service.cause);
   return {};
 }
 

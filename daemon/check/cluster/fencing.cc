@@ -8,6 +8,8 @@
 #include "base/disk_identity.h"
 #include "base/text/shell_word.h"
 #include "iscsi/block/disk_name.h"
+#include "model/database/tree.h"
+#include "model/health/test_results.h"
 #include "ops/nodes/preflight.h"
 #include "ops/session/service.h"
 
@@ -85,6 +87,15 @@ void validate_commands(const std::string& disk, const DiskPart& part, CheckRepor
     if (!step.text().empty()) report->remarks.push_back(fmt::format("On {}, {}", part.node, step.text()));
 }
 
+Status record_fencing_test(const Context& context, bool has_passed) {
+  namespace result = core::test_result;
+  Context own = context;
+  HOLDFAST_TRY(auto client, connect(own));
+  core::Edit edit;
+  edit.set(result::fencing_key, result::name, has_passed ? result::passed : result::failed);
+  return client.transact(edit.done(), "Tested fencing", service_timeout).map([](auto&&) {});
+}
+
 }  // namespace
 
 bool validate_spare_disk(const std::string& disk, const std::vector<DiskPart>& looks, CheckReport* report) {
@@ -159,6 +170,9 @@ Status exercise_disk(const Context& context, const std::vector<CheckedNode>& nod
     const DiskPart lost = held.get(), won = taken.get();
     validate_exercise(shown, lost, won, report);
   }
+  if (const Status stored = record_fencing_test(context, report->findings.size() == sound); !stored)
+    report->remarks.push_back("Warning: Cannot record the result of the fencing test: " +
+                              stored.error().text());
   return {};
 }
 

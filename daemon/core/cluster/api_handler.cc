@@ -7,6 +7,7 @@
 #include "core/cluster/core.h"
 #include "core/commands/wait.h"
 #include "core/explain/forecast.h"
+#include "core/status/protection_status.h"
 #include "core/status/status.h"
 #include "model/configuration/deleted_objects.h"
 #include "model/database/refusal.h"
@@ -184,18 +185,20 @@ void ApiHandler::status(const ApiRequested& e) {
     return answer(e.client, std::move(r));
   }
   core.fill_runtime(&present);
-  answer_elsewhere(e, [present = std::move(present), members = core.membership().view().set(),
-                       self = core.config().self, owner = core.membership().view().owner,
-                       all = e.asker.administrator, properties = !e.request.status().overview(),
-                       live = core.live_view()](const Tree& tree, const auto&) {
-    api::Response r;
-    const auto overlay = live.overlay(tree);
-    fill_status(overlay ? *overlay : tree, members, self, owner, properties, r.mutable_status());
-    live.mark_unknown(tree, r.mutable_status());
-    if (!all) hide_secrets(r.mutable_status());
-    add_present(present, r.mutable_status());
-    return r;
-  });
+  answer_elsewhere(
+      e, [present = std::move(present), members = core.membership().view().set(), self = core.config().self,
+          owner = core.membership().view().owner, all = e.asker.administrator,
+          properties = !e.request.status().overview(), wall_ms = wall_ms_, loads = loads_now(),
+          live = core.live_view()](const Tree& tree, const auto&) {
+        api::Response r;
+        const auto overlay = live.overlay(tree);
+        fill_status(overlay ? *overlay : tree, members, self, owner, properties, r.mutable_status());
+        live.mark_unknown(tree, r.mutable_status());
+        if (!all) hide_secrets(r.mutable_status());
+        add_present(present, r.mutable_status());
+        describe_protection({overlay ? *overlay : tree, members, wall_ms, loads}, r.mutable_status());
+        return r;
+      });
 }
 
 void ApiHandler::read_tree(const ApiRequested& e) {

@@ -19,21 +19,19 @@ void warn_of_quarantines(const Tree& tree, uint64_t wall_ms, api::Status* status
     if (failover::is_quarantined(tree, node.id, wall_ms))
       warn(status, warning::node_quarantined, {.node = node.name},
            fmt::format("node '{}' is in quarantine until {} because it failed too often within an hour "
-                       "(QuarantineThreshold). It gets groups only as a last resort. Lift the quarantine "
-                       "with: holdfast node resume {}",
+                       "(QuarantineThreshold). It gets groups only as a last resort",
                        node.name,
                        day_and_time(tree.get("cluster", cluster::TimeZone),
-                                    tree.get(node.key, node::QuarantinedUntil)),
-                       node.name));
+                                    tree.get(node.key, node::QuarantinedUntil))),
+           fmt::format("Lift the quarantine with: holdfast node resume {}", node.name));
 }
 
 void warn_of_old_backups(const Tree& tree, uint64_t wall_ms, api::Status* status) {
   uint64_t newest = 0;
   for (const auto& node : all_nodes(tree)) newest = std::max(newest, tree.get(node.key, node::BackupTime));
   if (newest != 0 && newest + backup_age_max_ms < wall_ms && tree.get("cluster", cluster::BackupKeep) != 0)
-    warn(status, warning::backup_old, {},
-         "no node has made a backup for a week. Set BackupKeep=0 if you need none, or check: systemctl "
-         "status holdfast-backup.timer");
+    warn(status, warning::backup_old, {}, "no node has made a backup for a week",
+         "Set BackupKeep=0 if you need none, or check: systemctl status holdfast-backup.timer");
 }
 
 }  // namespace
@@ -86,6 +84,8 @@ void Core::fill_witnesses(api::QuorumStatus* status) const {
     auto& shown = *status->add_witnesses();
     shown.set_device(witness.device());
     shown.set_reason(pool.problem_of(witness));
+    if (const Witness* found = pool.find(witness.id()))
+      for (const auto& name : found->queue.storage_system) shown.add_storage_system(name);
     for (const NodeId id : takes_part() ? members() : NodeSet::of(config_.self))
       if (!membership_.reaches_witness(id, witness.id())) shown.add_unreachable_from(node_name(id));
     const auto is_listed = [&](ListField list) {
@@ -190,10 +190,9 @@ void Core::fill_runtime(api::Status* s) const {
   }
   if (quorum_paths_.size() > 1 && broken + 1 >= quorum_paths_.size())
     warn(s, warning::quorum_paths_failed, {.node = s->node_name()},
-         fmt::format("node '{}' has {} paths to the quorum LUN, and {}. Check them with: holdfast --node {} "
-                     "quorum status",
-                     s->node_name(), quorum_paths_.size(),
-                     broken == quorum_paths_.size() ? "none works" : "only one is left", s->node_name()));
+         fmt::format("node '{}' has {} paths to the quorum LUN, and {}", s->node_name(), quorum_paths_.size(),
+                     broken == quorum_paths_.size() ? "none works" : "only one is left"),
+         fmt::format("Check them with: holdfast --node {} quorum status", s->node_name()));
   if (!quorum_.proven_at().is_never())
     q->set_beacon_age_ms(static_cast<uint64_t>(std::max<int64_t>(0, (now_ - quorum_.proven_at()).ms())));
   warn_of_old_backups(tree(), wall_ms_, s);
@@ -202,23 +201,20 @@ void Core::fill_runtime(api::Status* s) const {
     for (const NodeId id : m.view().set())
       if (!m.reaches_lun(id))
         warn(s, warning::quorum_unreachable, {.node = node_name(id)},
-             fmt::format("node '{}' cannot reach {}. Check it with: holdfast --node {} "
-                         "quorum status",
-                         node_name(id),
-                         quorum_.has_witnesses() ? "a majority of the witnesses" : "the current quorum LUN",
-                         node_name(id)));
+             fmt::format("node '{}' cannot reach {}", node_name(id),
+                         quorum_.has_witnesses() ? "a majority of the witnesses" : "the current quorum LUN"),
+             fmt::format("Check it with: holdfast --node {} quorum status", node_name(id)));
   for (const NodeId id : m.diverged())
     warn(s, warning::replica_diverged, {.node = node_name(id)},
-         fmt::format(
-             "node '{}' cannot join: its replica has updates that the cluster lacks. See " HOLDFAST_DOC_DIR
-             "/troubleshooting/quorum-rolled-back.md",
-             node_name(id)));
+         fmt::format("node '{}' cannot join: its replica has updates that the cluster lacks", node_name(id)),
+         "See " HOLDFAST_DOC_DIR "/troubleshooting/quorum-rolled-back.md");
   if (quorum_.degraded() || !lun_lost_at_.is_never())
     warn(s, warning::quorum_degraded, {},
          with_reason(quorum_.has_witnesses() ? "no majority of the witnesses answers"
                                              : "the quorum LUN does not answer",
                      q->reason()) +
-             ". Changes and failovers wait. Check the quorum with: holdfast quorum status");
+             ". Changes and failovers wait",
+         "Check the quorum with: holdfast quorum status");
   for (const auto& [name, value] : std::initializer_list<std::pair<const char*, uint64_t>>{
            {"updates-ordered", updates_.ordered_total()},
            {"regroup-cause-last", static_cast<uint64_t>(m.last_cause())}}) {

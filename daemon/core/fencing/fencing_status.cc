@@ -33,9 +33,9 @@ void warn_of_too_few_watchdogs(const Tree& tree, api::Status* status) {
   tree.visit_children("groups", [&](std::string_view name, const Tree::Key& key) {
     if (key.get(group::AwaitReset))
       warn(status, warning::watchdog_needed, {.group = std::string(name)},
-           fmt::format("group '{}' has AwaitReset, and cannot run on {} without an armed watchdog. Set "
-                       "[watchdog] in /etc/holdfast/holdfast.toml",
-                       name, objects::quoted_list(without)));
+           fmt::format("group '{}' has AwaitReset, and cannot run on {} without an armed watchdog", name,
+                       objects::quoted_list(without)),
+           "Set [watchdog] in /etc/holdfast/holdfast.toml");
   });
 }
 
@@ -66,16 +66,15 @@ void warn_of_fencing(const Tree& tree, NodeSet members, api::Status* status) {
       warn(status, warning::fence_failed, {.node = node.name}, fence_failure_text(tree, node));
     else if (state == fence_state::off && !is_member)
       warn(status, warning::node_fenced, {.node = node.name},
-           fmt::format("node '{}' was powered off by its fence agent. Switch it on to let it rejoin",
-                       node.name));
+           fmt::format("node '{}' was powered off by its fence agent", node.name),
+           "Switch it on to let it rejoin");
     warn_of_fence_device(tree, node, status);
   }
   if (const auto names = exposed_fence_credentials(tree); !names.empty())
     warn(status, warning::fence_device, {},
-         fmt::format(
-             "FenceOptions contains the credentials {}, which earlier releases showed to all users. Change "
-             "them, and move them to FenceSecrets",
-             objects::quoted_list(names)));
+         fmt::format("FenceOptions contains the credentials {}, which earlier releases showed to all users",
+                     objects::quoted_list(names)),
+         "Change them, and move them to FenceSecrets");
   warn_of_too_few_watchdogs(tree, status);
 }
 

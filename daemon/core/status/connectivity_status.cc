@@ -34,10 +34,10 @@ void fill_connectivity(const Tree& tree, NodeSet members, api::Status* status) {
     const std::string& group = *groups.begin();
     warn(status, warning::connectivity_lost,
          {.node = nodes.size() == 1 ? nodes.front() : "", .group = groups.size() == 1 ? group : ""},
-         fmt::format(
-             "clients may not reach group '{}'{} on {} {}: {}. Show the details with: holdfast why group {}",
-             group, groups.size() == 1 ? "" : fmt::format(" and {} more", groups.size() - 1),
-             nodes.size() == 1 ? "node" : "nodes", objects::quoted_list(nodes), why, shell_word(group)));
+         fmt::format("clients may not reach group '{}'{} on {} {}: {}", group,
+                     groups.size() == 1 ? "" : fmt::format(" and {} more", groups.size() - 1),
+                     nodes.size() == 1 ? "node" : "nodes", objects::quoted_list(nodes), why),
+         fmt::format("Show the details with: holdfast why group {}", shell_word(group)));
   }
 }
 

@@ -112,10 +112,9 @@ void fill_relations(const Tree& tree, failover::RelationState& related, api::Gro
   if (const std::string other = related.unwanted_neighbour(name);
       !other.empty() && group->moving_to().empty())
     warn(status, warning::groups_not_apart, {.group = name},
-         fmt::format(
-             "groups '{}' and '{}' should run apart, but share node '{}'. Show the cause with: holdfast "
-             "why group {}",
-             name, other, group->owner(), shell_word(name)));
+         fmt::format("groups '{}' and '{}' should run apart, but share node '{}'", name, other,
+                     group->owner()),
+         fmt::format("Show the cause with: holdfast why group {}", shell_word(name)));
 }
 
 std::string maintenance_warning(const Tree& tree, const NodeRecord& node, bool member) {
@@ -134,8 +133,9 @@ void warn_of_few_node_ids(const Tree& tree, api::Status* status) {
   if (nodes_max - used >= spare_ids_min) return;
   warn(status, warning::node_ids_low, {},
        fmt::format("the cluster has {} of its {} node ids left. Each added or replaced node uses a new id, "
-                   "so plan the move to a new cluster. Save the configuration with: holdfast cluster export",
-                   nodes_max - used, nodes_max));
+                   "so plan the move to a new cluster",
+                   nodes_max - used, nodes_max),
+       "Save the configuration with: holdfast cluster export");
 }
 
 void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Status* status) {
@@ -155,29 +155,34 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
     if (const std::string why = tree.get(node.key, node::BackupProblem);
         !why.empty() && tree.get("cluster", cluster::BackupKeep) != 0)
       warn(status, warning::backup_failed, {.node = node.name},
-           fmt::format(
-               "the last backup of node '{}' failed: {}. Read its log with: journalctl -u holdfast-backup",
-               node.name, why));
+           fmt::format("the last backup of node '{}' failed: {}", node.name, why),
+           "Read its log with: journalctl -u holdfast-backup");
     if (in_maintenance(tree, node.id))
       warn(status, state != 1 ? warning::node_maintenance : warning::node_away, {.node = node.name},
-           maintenance_warning(tree, node, state != 1));
+           maintenance_warning(tree, node, state != 1),
+           state != 1 ? fmt::format("Leave maintenance with: holdfast node maintenance {} --off", node.name)
+                      : "");
     else if (state == 1 && enrolled)
       warn(status, stopping ? warning::node_stopped : warning::node_down, {.node = node.name},
-           fmt::format("node '{}' is down{}", node.name,
-                       stopping ? ": it was stopped. Start it there with: systemctl start holdfastd" : ""));
+           fmt::format("node '{}' is down{}", node.name, stopping ? ": it was stopped" : ""),
+           stopping ? "Start it there with: systemctl start holdfastd. If it already runs, use: holdfast "
+                      "cluster check"
+                    : "");
     out->set_protection(tree.get(node.key, node::Protection));
     copy_list(tree.get(node.key, node::ProtectionCodes), out->mutable_protection_codes());
     const Protection codes = protection_of(*out);
     if (codes.contains(protection::watchdog_stays_armed))
       warn(status, warning::watchdog_stays_armed, {.node = node.name},
-           fmt::format("the watchdog of node '{}' cannot be disarmed, so stopping holdfastd resets the "
-                       "machine. Load the driver with nowayout=0",
-                       node.name));
+           fmt::format(
+               "the watchdog of node '{}' cannot be disarmed, so stopping holdfastd resets the machine",
+               node.name),
+           "Load the driver with nowayout=0");
     if (codes.contains(protection::watchdog_missing))
       warn(status, warning::watchdog_missing, {.node = node.name},
-           fmt::format("node '{}' has no watchdog: the device set in /etc/holdfast/holdfast.toml does not "
-                       "exist. Load its driver, and restart holdfastd",
-                       node.name));
+           fmt::format(
+               "node '{}' has no watchdog: the device set in /etc/holdfast/holdfast.toml does not exist",
+               node.name),
+           "Load its driver, and restart holdfastd");
     const auto readiness_problems = read_readiness_problems(tree, node.key);
     for (const auto& [resource, why] : readiness_problems) {
       auto* readiness_problem = out->add_readiness_problems();
@@ -189,8 +194,8 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
         warn(status, warning::node_not_ready, {.node = node.name}, std::move(text));
     if (!enrolled)
       warn(status, warning::node_not_joined, {.node = node.name},
-           fmt::format("node '{}' has not joined yet. On that host, run: holdfast cluster join TOKEN",
-                       node.name));
+           fmt::format("node '{}' has not joined yet", node.name),
+           "On that host, run: holdfast cluster join TOKEN");
     if (stopping && state != 1)
       warn(status, warning::node_leaving, {.node = node.name},
            fmt::format("node '{}' is leaving the cluster", node.name));
@@ -204,26 +209,38 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
                 const std::vector<std::string>& resources, const std::string& reason, api::Status* status) {
   std::string key = group_path(name);
   bool wanted = tree.number(key, group::PersistentState) != 0;
+  const std::string next = "Show the details with: holdfast why group " + shell_word(name);
   if (state == GroupState::failed) {
-    warn(status, warning::group_failed, {.group = name}, with_reason("group '" + name + "' failed", reason));
+    warn(status, warning::group_failed, {.group = name}, with_reason("group '" + name + "' failed", reason),
+         next);
   } else if (wanted && state == GroupState::offline && !resources.empty()) {
     warn(status, warning::group_offline, {.group = name},
-         with_reason(fmt::format("group '{}' should be online, but is offline", name), reason));
+         with_reason(fmt::format("group '{}' should be online, but is offline", name), reason), next);
   } else if (wanted && state == GroupState::partial_online) {
     warn(status, warning::group_partly_online, {.group = name},
-         with_reason(fmt::format("group '{}' is only partly online", name), reason));
+         with_reason(fmt::format("group '{}' is only partly online", name), reason), next);
   }
   NodeId owner{tree.get(key, group::Owner)};
   if (const auto repair = failover::read_group(tree, name).repair; !repair.empty())
     warn(status, warning::group_under_repair, {.group = name},
-         fmt::format(
-             "group '{0}' runs only {1}, for a repair on '{2}'. Continue with: holdfast group online {0}",
-             name, quoted_list(repair), node_name(tree, owner)));
+         fmt::format("group '{}' runs only {}, for a repair on '{}'", name, quoted_list(repair),
+                     node_name(tree, owner)),
+         fmt::format("Continue with: holdfast group online {}", name));
   if (wanted && members.contains(owner) && !possible_owners(tree, resources).contains(owner))
     warn(status, warning::group_misplaced, {.group = name},
-         fmt::format(
-             "group '{}' is on '{}', which is not a possible owner. Move it with: holdfast group move {}",
-             name, node_name(tree, owner), shell_word(name)));
+         fmt::format("group '{}' is on '{}', which is not a possible owner", name, node_name(tree, owner)),
+         fmt::format("Move it with: holdfast group move {}", shell_word(name)));
+}
+
+std::string first_failure(const Tree& tree, NodeSet members, const std::vector<std::string>& resources) {
+  for (const auto& name : resources) {
+    const Tree::Key& key = tree.key(resource_path(name));
+    const std::string check = published_value(key.get(resource::Published), published_name::failed_check);
+    if (!check.empty() || effective_resource_state(tree, members, name) == ResourceState::failed)
+      return with_reason(fmt::format("resource '{}' failed", name),
+                         check.empty() ? key.get(resource::Message) : check);
+  }
+  return {};
 }
 
 void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status* status) {
@@ -259,7 +276,12 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
     if (const auto& move = tree.key(fmt::format("{}/History/{}", key, out->generation()));
         move.get(history::Reason) == out->reason())
       out->set_reason_time_ms(move.get(history::Time));
-    if (tree.get(key, group::Failed)) out->set_reason_time_ms(tree.get(key, group::FailedSince));
+    if (tree.get(key, group::Failed)) {
+      out->set_reason_time_ms(tree.get(key, group::FailedSince));
+    } else if (state == GroupState::failed) {  // The stored reason is that of the last move.
+      out->set_reason(first_failure(tree, members, resources));
+      out->clear_reason_time_ms();
+    }
     if (tree.get(key, group::OwnerCauseGeneration) == out->generation())
       out->set_owner_cause(tree.get(key, group::OwnerCause));
     out->set_maintenance(is_left_alone(tree, key));
@@ -269,12 +291,13 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
     if (relations.contains(name)) fill_relations(tree, related, out, status);
     // Each instance has its own warnings.
     if (!out->parallel() || state == GroupState::offline)
-      warn_group(tree, members, name, state, resources, out->reason(), status);
+      warn_group(tree, members, name, state, resources,
+                 state == GroupState::failed || out->reason_time_ms() == 0 ? out->reason() : "", status);
     for (const auto& resource : failover::unordered_exports(tree, resources))
       warn(status, warning::address_order, {.resource = resource},
-           fmt::format("no address depends on export '{0}', so its clients may get errors during a move. Add "
-                       "'{0}' to the Dependencies of the address",
-                       resource));
+           fmt::format("no address depends on export '{}', so its clients may get errors during a move",
+                       resource),
+           fmt::format("Add '{}' to the Dependencies of the address", resource));
     if (auto warning = failover::failback_window_warning(name, tree.key(key)); !warning.empty())
       warn(status, warning::failback_window_incomplete, {.group = name}, std::move(warning));
   }
@@ -286,7 +309,7 @@ void warn_resource(const Tree& tree, const api::ResourceStatus& resource, api::S
     warn(status, warning::resource_notice, {.resource = name}, "resource '" + name + "': " + notice);
   if (!published_value(resource.published(), published_name::unreachable).empty())
     warn(status, warning::resource_notice, {.resource = name},
-         fmt::format("resource '{}': the disk does not answer. Check its paths with: multipath -ll", name));
+         fmt::format("resource '{}': the disk does not answer", name), "Check its paths with: multipath -ll");
   if (const auto problem = published_value(resource.published(), published_name::start_problem);
       !problem.empty()) {
     const std::string owner = node_name(tree, NodeId{tree.get(group_path(resource.group()), group::Owner)});
@@ -295,9 +318,9 @@ void warn_resource(const Tree& tree, const api::ResourceStatus& resource, api::S
   }
   if (!resource.pending_changes().empty())
     warn(status, warning::changes_pending, {.resource = name},
-         fmt::format("resource '{0}' still runs with the old value of {1}. Apply the change with: holdfast "
-                     "resource restart {0}",
-                     name, join(resource.pending_changes())));
+         fmt::format("resource '{}' still runs with the old value of {}", name,
+                     join(resource.pending_changes())),
+         fmt::format("Apply the change with: holdfast resource restart {}", name));
   if (resource.state() != static_cast<int32_t>(ResourceState::failed)) return;
   const WarningSubject subject{node_name(tree, NodeId{tree.get(group_path(resource.group()), group::Owner)}),
                                resource.group(), name};
@@ -305,12 +328,11 @@ void warn_resource(const Tree& tree, const api::ResourceStatus& resource, api::S
       with_reason(fmt::format("resource '{}' failed on '{}'", name, subject.node), resource.message());
   if (failure.ends_with('.')) failure.pop_back();
   if (!failover::is_unproven(tree, name))
-    return warn(
-        status, warning::resource_failed, subject,
-        fmt::format("{}. Show the details with: holdfast why resource {}", failure, shell_word(name)));
+    return warn(status, warning::resource_failed, subject, failure,
+                fmt::format("Show the details with: holdfast why resource {}", shell_word(name)));
   warn(status, warning::new_resource_failed, subject,
-       fmt::format("new {}. Group '{}' runs without it. Correct it, then run: holdfast resource restart {}",
-                   failure, subject.group, name));
+       fmt::format("new {}. Group '{}' runs without it", failure, subject.group),
+       fmt::format("Correct it, then run: holdfast resource restart {}", name));
 }
 
 void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Status* status) {
@@ -350,6 +372,7 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
       out->set_message(failure);
     }
     out->set_maintenance(is_left_alone(tree, key));
+    out->set_offline_on_purpose(!wanted_online(tree, name));
     if (!failover::is_parallel(tree, group)) warn_resource(tree, *out, status);
     if (auto unsaved = unsaved_warning(tree, name, generation); !unsaved.empty()) {
       out->set_unsaved_files(true);
@@ -382,8 +405,8 @@ void warn_of_lost_ca_key(const Tree& tree, api::Status* status) {
   }
   if (reported && tree.find_value("cluster", cluster::NextAuthority) == nullptr)
     warn(status, warning::ca_key_lost, {},
-         "no node can open the CA key, so nodes cannot join or renew their certificates. Restore "
-         "authority.key and checkpoint.key, or run: holdfast cluster authority --replace");
+         "no node can open the CA key, so nodes cannot join or renew their certificates",
+         "Restore authority.key and checkpoint.key, or run: holdfast cluster authority --replace");
 }
 
 // A node without the module does not block its writes during a regroup.
@@ -396,10 +419,10 @@ void warn_of_missing_gates(api::Status* status) {
     if (!node.protection().empty() && !has) without.push_back(node.name());
   }
   if (has_one && !without.empty())
-    warn(status, warning::kernel_module_missing, {},
-         fmt::format("the kernel module is missing on {}, although other nodes have it. See " HOLDFAST_DOC_DIR
-                     "/guides/kernel-module.md",
-                     quoted_list(without)));
+    warn(
+        status, warning::kernel_module_missing, {},
+        fmt::format("the kernel module is missing on {}, although other nodes have it", quoted_list(without)),
+        "See " HOLDFAST_DOC_DIR "/guides/kernel-module.md");
 }
 
 // On an isolated node, only its own `stop` action can stop an agent or script. If that fails, only a reset
@@ -417,16 +440,17 @@ void warn_of_unprotected(const Tree& tree, api::Status* status) {
   if (resources.empty() || nodes.empty() || all_nodes(tree).size() < 2) return;
   warn(status, warning::watchdog_needed, {},
        fmt::format("no watchdog is configured on {}. If such a node is isolated and {} fails to stop, the "
-                   "resource runs on two nodes. Set [watchdog] in /etc/holdfast/holdfast.toml",
-                   quoted_list(nodes), quoted_list(resources)));
+                   "resource runs on two nodes",
+                   quoted_list(nodes), quoted_list(resources)),
+       "Set [watchdog] in /etc/holdfast/holdfast.toml");
 }
 
 // holdfast-alert stores the failures. The cause may be confidential, and every user can read the status.
 void warn_of_undelivered_alerts(const Tree& tree, api::Status* status) {
   for (const auto& name : tree.children("alerts/failures"))
     warn(status, warning::alert_delivery_failed, {},
-         fmt::format("alerts cannot be delivered to recipient '{}'. Show the cause with: holdfast alert list",
-                     name));
+         fmt::format("alerts cannot be delivered to recipient '{}'", name),
+         "Show the cause with: holdfast alert list");
 }
 
 }  // namespace
@@ -442,8 +466,8 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
   add_properties(tree, "cluster", Scope::cluster, {}, status->mutable_cluster_properties());
   if (is_left_alone(tree, "cluster"))
     warn(status, warning::cluster_maintenance, {},
-         "the cluster is in maintenance: failures cause no restart or failover. Leave it with: holdfast "
-         "cluster maintenance --off");
+         "the cluster is in maintenance: failures cause no restart or failover",
+         "Leave it with: holdfast cluster maintenance --off");
   if (tree.get("cluster", cluster::Shutdown))
     warn(status, warning::cluster_shutdown, {}, "the cluster is being shut down");
   if (auto timing = check_timing(timing_from(tree)); !timing)
@@ -458,8 +482,8 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
                      tree.get("unconfirmed", unconfirmed::By)));
   if (tree.find_value("cluster", cluster::NextAuthority))
     warn(status, warning::ca_replacement, {},
-         "the certificate authority is being replaced, which needs all nodes. Show the progress with: "
-         "holdfast cluster authority");
+         "the certificate authority is being replaced, which needs all nodes",
+         "Show the progress with: holdfast cluster authority");
   fill_nodes(tree, members, quorum_owner, status);
   fill_connectivity(tree, members, status);
   fill_groups(tree, members, properties, status);
@@ -476,8 +500,8 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
   warn_of_unprotected(tree, status);
   warn_of_undelivered_alerts(tree, status);
   if (members.size() == 1 && all_nodes(tree).size() > 1)
-    warn(status, warning::single_node, {},
-         "only one node is up, so no group can fail over. Start or add another node");
+    warn(status, warning::single_node, {}, "only one node is up, so no group can fail over",
+         "Start or add another node");
 }
 
 void add_present(api::Status present, api::Status* status) {

@@ -21,39 +21,30 @@ void warn_of_witness(const api::WitnessStatus& witness, api::Status* status) {
   const bool is_on_node = node != status->nodes().end();
   if (!subject.node.empty() && !is_on_node)
     return warn(status, warning::witness_lost, subject,
-                fmt::format("witness {} is on an evicted node. Replace it with: {}", device,
-                            recommended_set_command(*status)));
+                fmt::format("witness {} is on an evicted node", device),
+                fmt::format("Replace it with: {}", recommended_set_command(*status)));
   const auto& all = status->quorum().witnesses();
   const auto is_lost = [](const api::WitnessStatus& other) { return other.state() == "lost"; };
   if (is_lost(witness) && 2 * std::count_if(all.begin(), all.end(), is_lost) > all.size())
-    return warn(
-        status, warning::witness_lost, subject,
-        fmt::format(
-            "witness {} has lost its data, and no majority is left. Read: holdfast quorum rebuild --help",
-            device));
+    return warn(status, warning::witness_lost, subject,
+                fmt::format("witness {} has lost its data, and no majority is left", device),
+                "Read: holdfast quorum rebuild --help");
   if (is_lost(witness))
     return warn(status, warning::witness_lost, subject,
-                fmt::format("witness {} has lost its data, and no longer counts. Format it again with: {}",
-                            device, quorum_set_command(witness_devices_in(*status))));
+                fmt::format("witness {} has lost its data, and no longer counts", device),
+                fmt::format("Format it again with: {}", quorum_set_command(witness_devices_in(*status))));
   if (is_on_node && node->state() == down) return;  // The node has its own warning.
   if (witness.state() == "unreachable")
-    warn(status, warning::witness_failed, subject,
-         is_on_node
-             ? fmt::format("witness {} does not answer. Run on that node: systemctl status holdfast-witness",
-                           device)
-             : fmt::format(
-                   "witness {} does not answer. Repair it, or run: holdfast quorum replace DEVICE --old {}",
-                   device, shell_word(device)));
+    warn(status, warning::witness_failed, subject, fmt::format("witness {} does not answer", device),
+         is_on_node ? "Run on that node: systemctl status holdfast-witness"
+                    : "Repair it, or run: holdfast quorum replace DEVICE --old " + shell_word(device));
   else if (!witness.unreachable_from().empty())
     warn(status, warning::witness_failed, subject,
-         fmt::format(
-             "witness {} is unreachable from {}. Show the cause with: holdfast --node {} quorum status",
-             device, join(witness.unreachable_from()), witness.unreachable_from(0)));
+         fmt::format("witness {} is unreachable from {}", device, join(witness.unreachable_from())),
+         fmt::format("Show the cause with: holdfast --node {} quorum status", witness.unreachable_from(0)));
   else if (witness.state() == "behind")
-    warn(status, warning::witness_failed, subject,
-         fmt::format(
-             "witness {} lacks the latest updates. If this lasts, check it with: holdfast quorum verify",
-             device));
+    warn(status, warning::witness_failed, subject, fmt::format("witness {} lacks the latest updates", device),
+         "If this lasts, check it with: holdfast quorum verify");
 }
 
 }  // namespace
@@ -64,16 +55,16 @@ void describe_witnesses(api::Status* status) {
   const Survival survival = survival_of(*status, witnesses);
   status->mutable_quorum()->set_survives(survival.text);
   status->mutable_quorum()->set_spare_witnesses(survival.spare_witnesses);
-  if (witnesses.size() > 1)
+  if (witnesses.size() > 1 || witnesses.front().state() == "lost")
     for (const auto& witness : witnesses) warn_of_witness(witness, status);
   else if (!survival.needed_nodes.empty())
     warn(status, warning::witnesses_shared, {.node = survival.needed_nodes.front()},
-         fmt::format("the only witness is on node '{}', so the loss of that node stops all groups. Add "
-                     "witnesses with: {}",
-                     survival.needed_nodes.front(), recommended_set_command(*status)));
+         fmt::format("the only witness is on node '{}', so the loss of that node stops all groups",
+                     survival.needed_nodes.front()),
+         fmt::format("Add witnesses with: {}", recommended_set_command(*status)));
   for (const auto& shared : survival.shared)
-    warn(status, warning::witnesses_shared, {},
-         shared + ". Move one with: holdfast quorum replace DEVICE --old WITNESS");
+    warn(status, warning::witnesses_shared, {}, shared,
+         "Move one with: holdfast quorum replace DEVICE --old WITNESS");
 }
 
 }  // namespace holdfast::core

@@ -6,6 +6,7 @@
 #include "base/text/utf8.h"
 #include "base/time/clock.h"
 #include "model/database/tree.h"
+#include "model/health/test_results.h"
 
 namespace holdfast::alerts {
 namespace {
@@ -132,6 +133,7 @@ Result<AlertStore> read_alert_store(client::Client& client) {
   // Older releases accepted a '/' in the name of a recipient, which makes a nested key.
   visit_below(tree, recipients_key, "Way", [&](const std::string& name, const Key& key) {
     store.recipients.push_back(read_recipient(name, key));
+    store.test_results[name] = key.text(core::test_result::name);
   });
   visit_below(tree, failures_key, "Error", [&](const std::string& name, const Key& key) {
     store.state.failures[name] = {key.number("Time"), key.text("Node"), key.text("Error")};
@@ -161,8 +163,16 @@ Status write_recipient(client::Client& client, const Recipient& r) {
   set_if(!r.environment.empty(), "Environment", r.environment);
   set_if(r.snmp.inform, "SnmpInform", uint64_t{1});
   for (const auto& [name, member] : snmp_values) set_if(!(r.snmp.*member).empty(), name, r.snmp.*member);
-  edit.remove(child_of(failures_key, r.name));
+  edit.unset(path, core::test_result::name).remove(child_of(failures_key, r.name));
   return commit(client, edit, fmt::format("Added alert recipient '{}'", r.name));
+}
+
+Status write_test_result(client::Client& client, const Recipient& recipient, bool has_passed) {
+  const std::string path = child_of(recipients_key, recipient.name);
+  core::Edit edit;
+  edit.require_key(path).set(path, core::test_result::name,
+                             has_passed ? core::test_result::passed : core::test_result::failed);
+  return commit(client, edit, fmt::format("Tested alert recipient '{}'", recipient.name));
 }
 
 Status remove_recipient(client::Client& client, const std::string& name) {

@@ -13,6 +13,7 @@ namespace holdfast::alerts {
 
 struct AlertStore {
   std::vector<Recipient> recipients;
+  std::map<std::string, std::string> test_results;  // by recipient; see model/health/test_results.h
   AlertState state;
   std::string writer;                       // identifies the process that last changed `state`
   std::map<std::string, Problems> reports;  // by node: the lasting warnings of its own status
@@ -22,6 +23,7 @@ struct AlertStore {
 Result<AlertStore> read_alert_store(client::Client& client);
 // Adds or replaces a recipient.
 Status write_recipient(client::Client& client, const Recipient& recipient);
+Status write_test_result(client::Client& client, const Recipient& recipient, bool has_passed);
 // Fails with `not_found` if the recipient does not exist.
 Status remove_recipient(client::Client& client, const std::string& name);
 

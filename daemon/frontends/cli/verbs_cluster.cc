@@ -76,11 +76,13 @@ void add_cluster_verbs(CLI::App* root, Registry& r) {
                 "Keep the socket and locks in this directory. Default: /run/holdfast");
   v->add_flag("--no-start", join->no_start, "Do not enable or start holdfastd");
 
-  v = r.verb(cluster, "status", "Show the quorum, nodes, groups, resources and warnings",
+  v = r.verb(cluster, "status", "Show whether each service is protected, and the problems, nodes and quorum",
              "  holdfast cluster status\n  holdfast cluster status --json | jq '.groups[] | {name, owner}'",
              std::make_shared<NoOptions>(), cluster_status);
-  r.verb(root, "status", "Show the cluster: short for 'holdfast cluster status'", "  holdfast status",
-         std::make_shared<NoOptions>(), cluster_status);
+  auto* shortcut = r.verb(root, "status", "Show the cluster: short for 'holdfast cluster status'",
+                          "  holdfast status", std::make_shared<NoOptions>(), cluster_status);
+  for (auto* status : {v, shortcut})
+    status->add_flag("--verbose", r.context.verbose, "Also show related warnings and the epoch");
   auto check = std::make_shared<CheckOptions>();
   v = r.verb(cluster, "check", "Check all nodes for faults. Exit with 1 if a check fails",
              "  holdfast cluster check\n  holdfast cluster check --html report.html\n  holdfast cluster "

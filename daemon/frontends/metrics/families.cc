@@ -4,6 +4,7 @@
 
 #include "base/disk_identity.h"
 #include "frontends/metrics/exposition.h"
+#include "model/health/health.h"
 
 namespace holdfast::metrics {
 namespace {
@@ -76,6 +77,20 @@ void add_groups(const api::Status& s, Exposition& out) {
   out.add({}, s.left_size());
 }
 
+void add_health(const api::Status& s, Exposition& out) {
+  const core::Health health = core::assess_health(s);
+  out.gauge("holdfast_service_health", "Health of each service: 1 for the current state.");
+  for (const auto& service : health.services)
+    out.add_state({{"group", service.name}},
+                  {"protected", "not-protected", "down", "changing", "maintenance", "offline", "unknown"},
+                  code_of(service.state));
+  out.gauge("holdfast_problems", "Number of problems in 'holdfast status', by severity.");
+  for (const auto severity : {core::Severity::critical, core::Severity::warning, core::Severity::note})
+    out.add(
+        {{"severity", code_of(severity)}},
+        static_cast<double>(std::ranges::count(health.problems, severity, &core::HealthProblem::severity)));
+}
+
 void add_quorum(const api::Status& s, Exposition& out) {
   const auto& q = s.quorum();
   out.gauge("holdfast_quorum_state", "State of the quorum disk on this node: 1 for the current state.");
@@ -110,13 +125,14 @@ std::string families(const api::Status& s, const std::map<std::string, FailoverC
       .add({}, s.phase() == "member" || s.phase() == "regroup" ? 1 : 0);
   out.gauge("holdfast_info", "Release of holdfastd and name of its node.")
       .add({{"version", s.software()}, {"node", s.node_name()}}, 1);
-  out.gauge("holdfast_warnings", "Number of warnings in 'holdfast cluster status'.")
+  out.gauge("holdfast_warnings", "Number of warnings in 'holdfast status --json'.")
       .add({}, s.warnings_size());
   out.gauge("holdfast_maintenance", "1 if the cluster is in maintenance mode.")
       .add({}, s.maintenance() ? 1 : 0);
   add_nodes(s, out);
   add_links(s, out);
   add_groups(s, out);
+  add_health(s, out);
   add_quorum(s, out);
   for (const auto& counter : s.counters())
     if (counter.name() == "certificate-ends")

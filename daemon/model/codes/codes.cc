@@ -3,14 +3,23 @@
 
 namespace holdfast::core {
 
-void warn(api::Status* status, const char* code, const WarningSubject& subject, std::string text) {
-  status->add_warnings(text);
-  api::Warning* warning = status->add_warning_details();
-  warning->set_code(code);
-  warning->set_text(std::move(text));
-  warning->set_node(subject.node);
-  warning->set_group(subject.group);
-  warning->set_resource(subject.resource);
+api::Warning make_warning(const char* code, const WarningSubject& subject, std::string text,
+                          std::string next) {
+  api::Warning warning;
+  warning.set_code(code);
+  warning.set_text(next.empty() ? std::move(text) : text + ". " + next);
+  warning.set_next(std::move(next));
+  warning.set_node(subject.node);
+  warning.set_group(subject.group);
+  warning.set_resource(subject.resource);
+  return warning;
+}
+
+void warn(api::Status* status, const char* code, const WarningSubject& subject, std::string text,
+          std::string next) {
+  const auto& added = *status->add_warning_details() =
+      make_warning(code, subject, std::move(text), std::move(next));
+  status->add_warnings(added.text());
 }
 
 }  // namespace holdfast::core

@@ -70,7 +70,11 @@ inline constexpr const char* unknown = "unknown";  // reported by a release befo
 struct WarningSubject {
   std::string node, group, resource;
 };
-void warn(api::Status* status, const char* code, const WarningSubject& subject, std::string text);
+// `next` is an imperative, which is appended to the text as a sentence.
+api::Warning make_warning(const char* code, const WarningSubject& subject, std::string text,
+                          std::string next = {});
+void warn(api::Status* status, const char* code, const WarningSubject& subject, std::string text,
+          std::string next = {});
 
 // Why a group has its present owner. The values are also labels of the failover metrics.
 namespace owner_cause {

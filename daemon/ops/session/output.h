@@ -42,7 +42,6 @@ class Table {
   std::vector<std::vector<std::string>> rows_;
 };
 
-void print_status(std::ostream& out, const api::Status& status);
 void print_nodes(std::ostream& out, const api::Status& status, const std::string& indent = "");
 void print_groups(std::ostream& out, const api::Status& status, const std::string& indent = "");
 void print_resources(std::ostream& out, const api::Status& status, const std::string& group = {},

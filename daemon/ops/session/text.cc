@@ -7,6 +7,7 @@
 
 #include "base/text/utf8.h"
 #include "model/codes/released_text.h"
+#include "model/health/health.h"
 #include "proto/published.h"
 
 namespace holdfast::ops {
@@ -33,16 +34,14 @@ void field(std::ostream& out, const char* name, const std::string& value) {
 }
 
 std::string group_remark(const api::GroupStatus& g) {
-  std::string text = g.maintenance() ? "[maintenance] " : "";
-  if (!g.moving_to().empty()) text += "moving to " + g.moving_to() + "; ";
-  if (g.reason_time_ms() != 0 && !g.reason().empty()) text += "[" + wall_time(g.reason_time_ms()) + "] ";
-  return text + g.reason();
+  if (g.reason_time_ms() == 0 || g.reason().empty()) return g.reason();
+  return fmt::format("[{}] {}", wall_time(g.reason_time_ms()), g.reason());
 }
 
 // Never less than is expected.
 std::string failover_time(const api::GroupStatus& g) {
   const uint64_t tenths = (uint64_t{g.failover_ms()} + 99) / 100;
-  return tenths == 0 ? "" : fmt::format("~{}.{} s", tenths / 10, tenths % 10);
+  return tenths == 0 ? "" : fmt::format("would take ~{}.{} s", tenths / 10, tenths % 10);
 }
 
 std::string resource_remark(const api::ResourceStatus& r) {
@@ -55,10 +54,6 @@ std::string resource_remark(const api::ResourceStatus& r) {
 }
 
 const int limit_slot = std::ios_base::xalloc(), exact_slot = std::ios_base::xalloc();
-
-std::string fit(std::ostream& out, const std::string& text) {
-  return line_limit(out) == 0 ? text : cut(text, line_limit(out));
-}
 
 }  // namespace
 
@@ -136,13 +131,19 @@ void print_nodes(std::ostream& out, const api::Status& s, const std::string& ind
 }
 
 void print_groups(std::ostream& out, const api::Status& s, const std::string& indent) {
-  Table table({"GROUP", "STATE", "OWNER", "FAILOVER", "REASON"});
-  for (const auto& g : s.groups())
+  std::map<std::string, core::ServiceHealth> services;
+  for (const auto& service : core::assess_health(s).services) services[service.name] = service;
+  Table table({"GROUP", "STATE", "OWNER", "HEALTH", "DETAILS"});
+  for (const auto& g : s.groups()) {
+    const auto service = services.find(g.name());
+    const bool is_instance = service == services.end();
     table.row({g.name(), g.state_text(),
                g.parallel()        ? "(parallel)"
                : g.owner().empty() ? "-"
                                    : g.owner(),
-               g.failover_ms() == 0 ? "-" : failover_time(g), group_remark(g)});
+               is_instance ? "-" : words_of(service->second.state),
+               is_instance ? group_remark(g) : service->second.cause});
+  }
   table.print(out, indent);
 }
 
@@ -153,38 +154,6 @@ void print_resources(std::ostream& out, const api::Status& s, const std::string&
     if (group.empty() || r.group() == group)
       table.row({r.name(), r.type(), r.group(), r.state_text(), resource_remark(r)});
   table.print(out, indent);
-}
-
-void print_status(std::ostream& out, const api::Status& s) {
-  const auto& q = s.quorum();
-  std::string head = fmt::format("Cluster {}{}, seen from {} ({})", s.cluster_name(),
-                                 s.maintenance() ? " [maintenance]" : "", s.node_name(), s.phase());
-  out << fit(out, in_one_line(head)) << "\n";
-  if (!s.phase_reason().empty()) out << fit(out, "  " + in_one_line(s.phase_reason())) << "\n";
-  std::string quorum = fmt::format(
-      "Quorum {}, owner {}, {}", q.state(), node_name(s, q.owner()),
-      q.witnesses_size() > 1 ? fmt::format("{} witnesses", q.witnesses_size()) : q.kind() + " " + q.device());
-  out << fit(out, in_one_line(quorum)) << "\n";
-  if (!q.reason().empty()) out << fit(out, "  " + in_one_line(q.reason())) << "\n";
-  if (!q.survives().empty()) out << "Survives " << in_one_line(q.survives()) << "\n";
-  for (const auto& n : s.networks())
-    if (n.state() != "up") out << fit(out, fmt::format("Network {} is {}", n.name(), n.state())) << "\n";
-  for (const auto& warning : s.warnings()) out << "WARNING: " << in_one_line(warning) << "\n";
-  out << "\n";
-  if (s.nodes().empty()) {
-    out << "The nodes and groups are unknown until this node has joined the cluster.\n";
-    return;
-  }
-  print_nodes(out, s);
-  out << "\n";
-  if (s.groups().empty()) {
-    out << "No groups yet. Create one with: holdfast group create NAME\n";
-    return;
-  }
-  print_groups(out, s);
-  if (s.resources().empty()) return;
-  out << "\n";
-  print_resources(out, s);
 }
 
 void print_quorum(std::ostream& out, const api::Status& s) {
@@ -256,7 +225,7 @@ void print_group(std::ostream& out, const api::GroupStatus& g, const api::Status
   field(out, "Owner", g.parallel() ? "each possible owner" : g.owner().empty() ? "none" : g.owner());
   field(out, "Instance of", g.instance_of());
   field(out, "Moving to", g.moving_to());
-  field(out, "Reason", g.reason());
+  field(out, "Reason", group_remark(g));
   field(out, "Failover", failover_time(g));
   field(out, "Preferred", join(g.preferred_owners()));
   out << "Properties:\n";

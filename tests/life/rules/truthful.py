@@ -23,6 +23,7 @@ class Truthful(Rule):
         if any(config.node_in_maintenance(node) for node in config.nodes if node not in now.members):
             return
         yield from self.check_preview(outcome)
+        yield from self.check_health(outcome)
         for service in config.of_type(PROGRAM, ADDRESS):
             group, nodes = config.group_of(service), now.nodes_of(service)
             if len(nodes) > 1 and not config.is_parallel(group):
@@ -38,6 +39,21 @@ class Truthful(Rule):
             yield from (f"whatif failed, but '{command}' succeeded" for command in outcome.step.commands if command.status == 0)
         yield from self.check_promises(outcome)
         yield from self.check_refusals(outcome)
+
+    @staticmethod
+    def check_health(outcome: Outcome) -> Iterator[str]:
+        now, config = outcome.after, outcome.after.config
+        for member in now.members:
+            for service in now.nodes[member].status["health"]["services"]:
+                group, state = service["name"], service["state"]
+                if group not in config.groups:
+                    continue
+                wanted = set(config.wanted(group)) & set(config.of_type(PROGRAM, ADDRESS))
+                has_standby = any(all(config.allows(name, node) for name in wanted) for node in now.members if node != service["owner"])
+                if state == "protected" and not (has_standby and all(now.nodes_of(name) for name in wanted)):
+                    yield f"the status on {member} shows {group} as protected, but it lacks a service or a standby"
+                if state == "offline" and wanted:
+                    yield f"the status on {member} shows {group} as offline on purpose, but {sorted(wanted)} should run"
 
     @staticmethod
     def check_promises(outcome: Outcome) -> Iterator[str]:

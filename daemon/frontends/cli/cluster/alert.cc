@@ -13,6 +13,7 @@
 #include "frontends/alerts/alert_store.h"
 #include "frontends/alerts/channels/channels.h"
 #include "frontends/alerts/deliver.h"
+#include "model/health/test_results.h"
 #include "model/properties/secrets.h"
 #include "ops/session/output.h"
 #include "ops/session/read.h"
@@ -118,6 +119,7 @@ int alert_list(Context& c, const NoOptions&) {
     const size_t pending = store->state.pending(r).size();
     const auto found = store->state.failures.find(r.name);
     const auto failure = found == store->state.failures.end() ? alerts::DeliveryFailure() : found->second;
+    const std::string& test = store->test_results.at(r.name);
     all.push_back({{"name", r.name},
                    {"way", r.way},
                    {"level", alerts::name_of(r.level)},
@@ -125,13 +127,16 @@ int alert_list(Context& c, const NoOptions&) {
                    {"proxy", core::public_address(r.proxy)},
                    {"snmp_engine_id", r.snmp.engine_id},
                    {"pending", pending},
+                   {"test", test},
                    {"error", failure.error},
                    {"error_node", failure.node},
                    {"error_time_ms", failure.time_ms}});
     const std::string delivery = !failure.error.empty()
                                      ? fmt::format("failed on {}: {}", failure.node, failure.error)
-                                 : pending > 0 ? "waiting"
-                                               : "ok";
+                                 : pending > 0                       ? "waiting"
+                                 : test.empty()                      ? "not tested"
+                                 : test == core::test_result::passed ? "ok"
+                                                                     : "test failed";
     table.row({in_one_line(r.name), in_one_line(r.way), alerts::name_of(r.level),
                in_one_line(core::public_address(r.to)), std::to_string(pending), in_one_line(delivery)});
   }
@@ -154,7 +159,10 @@ int alert_test(Context& c, const AlertOptions& o) {
                               "this is a test",
                               "An administrator ran 'holdfast alert test'. No action is needed.\n",
                               false};
-    if (auto told = alerts::deliver(r, alert, {status->cluster_name(), own_name(c, *status)}); !told)
+    const auto told = alerts::deliver(r, alert, {status->cluster_name(), own_name(c, *status)});
+    if (const auto stored = alerts::write_test_result(*client, r, told.has_value()); !stored)
+      print_warning(c, "Cannot record the result of the test: " + stored.error().text());
+    if (!told)
       return report(c, fail(fmt::format("Cannot notify '{}'", in_one_line(r.name)), told.error()).value());
     return done(c, fmt::format("Sent an alert to '{}': {}", in_one_line(r.name), alert.subject));
   }

@@ -3,6 +3,7 @@
 
 #include "base/version.h"
 #include "frontends/cli/common/actions.h"
+#include "frontends/cli/status/status_text.h"
 #include "ops/history/event_kinds.h"
 #include "ops/history/events.h"
 #include "ops/session/output.h"
@@ -43,7 +44,7 @@ int show_one(Context& context, const Objects& objects, const char* kind, const s
 
 int cluster_status(Context& c, const NoOptions&) {
   const auto print = [&](const api::Status& s) {
-    c.json ? print_json(c.out, to_json(s)) : print_status(c.out, s);
+    c.json ? print_json(c.out, to_json(s)) : print_status(c.out, s, c.verbose);
     return exit_ok;
   };
   return with_status(c, print, Whom::anybody, c.json);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "frontends/cli/common/cli.h"
+#include "frontends/cli/status/status_text.h"
 #include "holdfast/named.h"
 #include "model/properties/bounds.h"
 #include "ops/session/output.h"
@@ -25,10 +26,10 @@ std::string column(const std::string& text, size_t width) {
   return out;
 }
 
-Look look_of_group(const std::string& state) {
-  if (state == "Online") return Look::good;
-  if (state == "Failed" || state == "PartialOnline") return Look::bad;
-  return state == "Pending" ? Look::busy : Look::plain;
+Look look_of(core::Severity severity) {
+  return severity == core::Severity::critical  ? Look::bad
+         : severity == core::Severity::warning ? Look::busy
+                                               : Look::good;
 }
 
 }  // namespace
@@ -65,6 +66,9 @@ void WatchView::take(api::Status status, Instant now, time_t clock) {
   }
   since_ = std::move(since);
   status_ = std::move(status);
+  health_ = core::assess_health(status_);
+  std::erase_if(health_.problems,
+                [](const auto& problem) { return problem.severity == core::Severity::note; });
   for (int i = 0; i < status_.groups_size(); ++i)
     if (status_.groups(i).name() == group) chosen_ = static_cast<size_t>(i);
   choose(0);
@@ -103,11 +107,17 @@ std::string WatchView::step_of(const api::GroupStatus& group, Instant now) const
 }
 
 WatchLine WatchView::group_line(const api::GroupStatus& group, size_t width, Instant now) const {
-  const std::string what = group.state_text() == "Pending" ? step_of(group, now) : group.reason();
+  const auto service = std::ranges::find(health_.services, group.name(), &core::ServiceHealth::name);
+  const bool is_instance = service == health_.services.end();
+  const std::string what = group.state_text() == "Pending" ? step_of(group, now)
+                           : is_instance                   ? group.reason()
+                                         : with_reason(words_of(service->state), service->cause);
   return {cut(column(group.name(), name_width) + column(group.state_text(), state_width) +
                   column(group.owner().empty() ? "-" : group.owner(), 10) + in_one_line(what),
               width),
-          look_of_group(group.state_text())};
+          is_instance || service->state == core::ServiceState::offline
+              ? Look::plain
+              : look_of(severity_of(service->state))};
 }
 
 std::vector<WatchLine> WatchView::lines(size_t width, size_t height, Instant now) const {
@@ -131,12 +141,14 @@ std::vector<WatchLine> WatchView::lines(size_t width, size_t height, Instant now
         s.phase() == "member" ? Look::head : Look::bad);
   else
     add(trouble_, Look::bad);
+  add(trouble_.empty() ? health_.summary : "The services are unknown. These lines show their last state.",
+      trouble_.empty() ? look_of(health_.severity) : Look::bad);
 
   // The groups get the remaining lines.
-  const size_t warnings = std::min<size_t>(warnings_shown, static_cast<size_t>(s.warnings_size()));
+  const size_t warnings = std::min<size_t>(warnings_shown, health_.problems.size());
   const size_t news = std::min(news_shown, news_.size());
   const size_t around =
-      1 + static_cast<size_t>(s.nodes_size()) + 2 + (warnings ? warnings + 1 : 0) + (news ? news + 1 : 0) + 1;
+      2 + static_cast<size_t>(s.nodes_size()) + 2 + (warnings ? warnings + 1 : 0) + (news ? news + 1 : 0) + 1;
   const size_t room = height > around + 1 ? height - around : 1;
   for (const auto& node : s.nodes()) {
     const auto groups = std::count_if(s.groups().begin(), s.groups().end(),
@@ -161,11 +173,10 @@ std::vector<WatchLine> WatchView::lines(size_t width, size_t height, Instant now
   }
   if (warnings) add("");
   for (size_t i = 0; i < warnings; ++i)
-    add(i + 1 == warnings_shown && static_cast<size_t>(s.warnings_size()) > warnings
-            ? fmt::format("… {} more warnings: holdfast cluster status",
-                          static_cast<size_t>(s.warnings_size()) - i)
-            : s.warnings(static_cast<int>(i)),
-        Look::bad);
+    add(i + 1 == warnings_shown && health_.problems.size() > warnings
+            ? fmt::format("… {} more problems: holdfast cluster status", health_.problems.size() - i)
+            : problem_line(health_.problems[i]),
+        look_of(health_.problems[i].severity));
   if (news) add("");
   for (size_t i = 0; i < news; ++i) add(news_[i]);
   if (out.size() >= height && height > 0) out.resize(height - 1);

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/time/time.h"
-#include "proto/api.pb.h"
+#include "model/health/health.h"
 
 namespace holdfast::cli {
 
@@ -39,6 +39,7 @@ class WatchView {
   std::string step_of(const api::GroupStatus& group, Instant now) const;
 
   api::Status status_;
+  core::Health health_;  // without notes
   std::string trouble_;
   std::map<std::string, std::pair<std::string, Instant>>
       since_;                     // The state of each resource and its start time.

@@ -42,6 +42,7 @@ api::Status sample() {
   g->set_reason(
       "n1 is first among the preferred owners; n2 is down since 10:02 and was therefore not considered at "
       "all");
+  g->set_standby_problem("node 'n2' is down");
   auto* p = g->add_properties();
   p->set_name("PreferredOwners");
   p->set_is_list(true);
@@ -76,8 +77,8 @@ TEST(Output, StatusForPeopleFitsTheScreenAndTellsWhatMatters) {
   set_line_limit(cli.out, columns);
   ASSERT_EQ(cli({"cluster", "status", "--socket", service.path()}), exit_ok);
   std::string text = cli.out.str();
-  for (const char* part : {"Cluster prod, seen from n1 (member)", "Quorum held, owner n1",
-                           "WARNING: quorum log", "web ", "n1 is first among", "web-ip", "Down"})
+  for (const char* part : {"Cluster prod, seen from n1: web is not protected", "Quorum on iscsi",
+                           "WARNING: Quorum log", "web ", "for web: Node 'n2' is down", "web-ip", "Down"})
     EXPECT_NE(text.find(part), std::string::npos) << part << "\n" << text;
   EXPECT_EQ(text.find('\x1b'), std::string::npos);  // a message may not drive the terminal
   EXPECT_EQ(text.find("\u202e"), std::string::npos) << "nor turn what stands beside it";
@@ -95,6 +96,7 @@ TEST(Output, WhatGoesIntoAPipeIsWhole) {
     api::Response r;
     *r.mutable_status() = sample();
     r.mutable_status()->mutable_groups(0)->set_name(std::string(60, 'g'));
+    r.mutable_status()->mutable_resources(0)->set_message(sample().groups(0).reason());
     return std::vector{r};
   });
   CliRun cli;
@@ -128,7 +130,8 @@ TEST(Output, StatusAsJsonHasEverythingOfTheApi) {
                                              "counters",
                                              "cluster_properties",
                                              "warnings",
-                                             "warning_details"}));
+                                             "warning_details",
+                                             "health"}));
   EXPECT_EQ(j["nodes"][0]["incarnation"], "0xfedcba9876543210");
   EXPECT_EQ(j["nodes"][1]["state_text"], "Down");
   EXPECT_EQ(j["groups"][0]["owner"], "n1");

@@ -1,0 +1,75 @@
+#include "frontends/cli/status/status_text.h"
+
+#include <ostream>
+
+#include "base/strings.h"
+#include "model/health/problem_list.h"
+#include "ops/session/output.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr size_t problems_shown_max = 8;
+
+void print_problems(std::ostream& out, const core::Health& health, bool verbose) {
+  size_t count = 0;
+  for (const auto& problem : health.problems) {
+    if (problem.severity == core::Severity::note || (++count > problems_shown_max && !verbose)) continue;
+    out << problem_line(problem);
+    if (!verbose && !problem.details.empty()) out << fmt::format(" (+{} related)", problem.details.size());
+    out << "\n";
+    if (verbose)
+      for (const auto& detail : problem.details) out << "  related: " << in_one_line(detail) << "\n";
+    if (!problem.next.empty()) out << "  next: " << in_one_line(problem.next) << "\n";
+  }
+  if (count > problems_shown_max && !verbose)
+    out << fmt::format("Show all {} problems with: holdfast status --verbose\n", count);
+}
+
+void print_quorum_summary(std::ostream& out, const api::Status& status) {
+  const auto& quorum = status.quorum();
+  const std::string place =
+      quorum.witnesses_size() > 1 ? fmt::format("{} witnesses", quorum.witnesses_size()) : quorum.device();
+  const bool works = quorum.state() == "held" || quorum.state() == "observed";
+  out << in_one_line(with_reason(fmt::format("Quorum on {}{}", place, works ? "" : ", " + quorum.state()),
+                                 quorum.reason()))
+      << "\n";
+  if (!quorum.survives().empty()) out << "Survives " << in_one_line(quorum.survives()) << "\n";
+}
+
+}  // namespace
+
+std::string problem_line(const core::HealthProblem& problem) {
+  std::string text = problem.text;
+  if (!text.empty() && text[0] >= 'a' && text[0] <= 'z') text[0] = static_cast<char>(text[0] - 'a' + 'A');
+  return in_one_line(fmt::format(
+      "{}{}: {}", std::array{"CRITICAL", "WARNING", "Note"}.at(static_cast<size_t>(problem.severity)),
+      problem.services.empty() ? "" : " for " + core::some_names(problem.services), text));
+}
+
+void print_status(std::ostream& out, const api::Status& status, bool verbose) {
+  const core::Health health = core::assess_health(status);
+  const bool is_member = core::is_seen_from_member(status);
+  out << in_one_line(fmt::format("Cluster {}, seen from {}: {}", status.cluster_name(), status.node_name(),
+                                 health.summary))
+      << "\n";
+  print_problems(out, health, verbose);
+  out << "\n";
+  if (is_member) {
+    if (status.groups().empty())
+      out << "No groups yet. Create one with: holdfast group create NAME\n";
+    else
+      ops::print_groups(out, status);
+    if (!status.resources().empty()) ops::print_resources(out << "\n", status);
+    ops::print_nodes(out << "\n", status);
+    out << "\n";
+  }
+  print_quorum_summary(out, status);
+  if (is_member && verbose)
+    out << in_one_line(with_reason("Phase " + status.phase(), status.phase_reason())) << "\n";
+  for (const auto& note : health.problems)
+    if (note.severity == core::Severity::note)
+      out << problem_line(note) << ". " << in_one_line(note.next) << "\n";
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,283 @@
+#include "model/health/health.h"
+
+#include <array>
+#include <optional>
+
+#include "base/strings.h"
+#include "base/text/shell_word.h"
+#include "model/codes/codes.h"
+#include "model/health/problem_list.h"
+#include "proto/published.h"
+
+namespace holdfast::core {
+namespace {
+
+struct Assessment {
+  ServiceState state;
+  HealthProblem* problem;  // If it is null, `cause` and `next` describe the state.
+  std::string cause = {}, next = {};
+};
+
+struct Service {
+  const api::GroupStatus* group = nullptr;
+  std::vector<const api::ResourceStatus*> resources;
+  std::vector<std::string> instances;  // The nodes on which an instance of a parallel group is online.
+};
+
+bool is_online(const api::ResourceStatus* resource) {
+  return resource->state_text() == "Online";
+}
+
+class Assessor {
+ public:
+  Assessor(const api::Status& status, const Service& service, ProblemList* problems)
+      : status_(status), service_(service), group_(*service.group), problems_(*problems) {}
+
+  // The first rule that applies decides.
+  Assessment assess() {
+    if (!is_seen_from_member(status_)) return {ServiceState::unknown, of_cluster(finding::not_member)};
+    if (group_.state_text() == "Unknown")
+      return {ServiceState::unknown,
+              first_of({of_cluster(warning::quorum_degraded), of_owner(warning::states_unknown)}),
+              "the owner sends no reports", "Check the quorum with: holdfast quorum status"};
+    for (const auto rule : {&Assessor::if_offline, &Assessor::if_in_maintenance, &Assessor::if_parallel,
+                            &Assessor::if_interrupted})
+      if (auto found = (this->*rule)()) return std::move(*found);
+    return protection();
+  }
+
+ private:
+  static HealthProblem* first_of(std::initializer_list<HealthProblem*> problems) {
+    const auto* found =
+        std::ranges::find_if(problems, [](const auto* problem) { return problem != nullptr; });
+    return found == problems.end() ? nullptr : *found;
+  }
+  HealthProblem* own(const char* code) const { return problems_.of_group(code, group_.name()); }
+  HealthProblem* of_owner(const char* code) const { return problems_.of_node(code, group_.owner()); }
+  HealthProblem* of_cluster(const char* code) const { return problems_.of_node(code, ""); }
+  std::string ask_why() const {
+    return "Show the details with: holdfast why group " + shell_word(group_.name());
+  }
+
+  std::optional<Assessment> if_offline() {
+    if (group_.state_text() != "Offline" || own(warning::stop_failed) != nullptr) return std::nullopt;
+    if (group_.resources().empty())
+      return Assessment{ServiceState::offline, nullptr, "the group has no resources",
+                        "Add one. See: holdfast resource create --help"};
+    // An earlier release sends neither a standby nor offline_on_purpose.
+    const bool is_wanted =
+        has_standby_fields()
+            ? !std::ranges::all_of(service_.resources, &api::ResourceStatus::offline_on_purpose)
+            : first_of({own(warning::group_offline), own(warning::unknown)}) != nullptr;
+    if (is_wanted && of_cluster(warning::cluster_shutdown) == nullptr) return std::nullopt;
+    if (is_wanted) return Assessment{ServiceState::offline, of_cluster(warning::cluster_shutdown)};
+    return Assessment{ServiceState::offline, nullptr, "the group is set to stay offline",
+                      "Start it with: holdfast group online " + shell_word(group_.name())};
+  }
+
+  std::optional<Assessment> if_in_maintenance() {
+    if (HealthProblem* problem =
+            first_of({of_cluster(warning::cluster_maintenance), of_owner(warning::node_maintenance),
+                      of_owner(warning::node_away), own(warning::group_under_repair)}))
+      return Assessment{ServiceState::maintenance, problem};
+    const auto of = [](const char* kind, const std::string& name) {
+      return Assessment{ServiceState::maintenance, nullptr,
+                        fmt::format("a failure of {} '{}' causes no restart", kind, name),
+                        fmt::format("Leave maintenance with: holdfast cluster maintenance --off {}:{}", kind,
+                                    shell_word(name))};
+    };
+    if (group_.maintenance()) return of("group", group_.name());
+    const auto excused = std::ranges::find_if(service_.resources, &api::ResourceStatus::maintenance);
+    const auto has_failed = [](const auto* resource) {
+      return resource->state_text() == "Failed" && !resource->maintenance();
+    };
+    if (excused == service_.resources.end() || std::ranges::any_of(service_.resources, has_failed))
+      return std::nullopt;
+    return of("resource", (*excused)->name());
+  }
+
+  std::optional<Assessment> if_parallel() {
+    if (service_.instances.empty()) return std::nullopt;
+    if (service_.instances.size() > 1)
+      return Assessment{ServiceState::is_protected, nullptr, "runs on " + some_names(service_.instances)};
+    return unprotected(first_of({own(warning::resource_failed), absence_of_standbys()}),
+                       fmt::format("only the instance on '{}' is online", service_.instances.front()));
+  }
+
+  std::optional<Assessment> if_interrupted() {
+    HealthProblem* blocker = first_of({own(warning::stop_failed), of_cluster(warning::quorum_degraded)});
+    if (group_.state_text() == "Failed")
+      return down(
+          first_of({own(warning::stop_failed), own(warning::resource_failed), own(warning::group_failed)}));
+    if (group_.state_text() == "Pending" || !group_.moving_to().empty()) {
+      if (own(warning::stop_failed) != nullptr) return down(blocker);
+      return Assessment{ServiceState::changing, blocker, current_step(),
+                        "Follow the progress with: holdfast watch"};
+    }
+    if (group_.state_text() == "Offline")
+      return down(first_of({blocker, own(warning::new_resource_failed), own(warning::group_offline)}));
+    for (const auto* resource : service_.resources)
+      if (const std::string why = blockage_of(*resource); !why.empty())
+        return down(problems_.add(finding::service_blocked, why,
+                                  "Check the array and the networks with: holdfast cluster check"));
+    // A mirror keeps its group online without one of its disks.
+    const auto is_missing = [](const auto* resource) {
+      return !is_online(resource) && !resource->offline_on_purpose();
+    };
+    if (group_.state_text() == "Online" || std::ranges::none_of(service_.resources, is_missing))
+      return std::nullopt;
+    if (HealthProblem* added = own(warning::new_resource_failed)) return unprotected(added, "");
+    return down(first_of({blocker, own(warning::group_partly_online)}));
+  }
+
+  std::string blockage_of(const api::ResourceStatus& resource) const {
+    if (resource.held())
+      return fmt::format("node '{}' has no lease, and has suspended its resources", status_.node_name());
+    const auto is_mirrored = [&](const api::ResourceStatus* other) {
+      return other->type() == "md-mirror" &&
+             std::ranges::any_of(other->dependencies(), [&](const auto& halves) {
+               return is_in(resource.name(), split(halves, '|'));
+             });
+    };
+    if (published_value(resource.published(), published_name::unreachable).empty() ||
+        std::ranges::any_of(service_.resources, is_mirrored))
+      return {};
+    return fmt::format("resource '{}': the disk does not answer", resource.name());
+  }
+
+  std::string current_step() const {
+    if (!group_.moving_to().empty()) return "moving to " + group_.moving_to();
+    for (const auto* resource : service_.resources)
+      if (resource->state_text().ends_with("Pending"))
+        return fmt::format("{} '{}'", resource->state_text() == "OnlinePending" ? "starting" : "stopping",
+                           resource->name());
+    return "the instances are starting or stopping";
+  }
+
+  Assessment protection() {
+    const bool has_disk = std::ranges::any_of(
+        service_.resources, [](const auto* resource) { return resource->type() == "physical-disk"; });
+    if (HealthProblem* problem = first_of({of_cluster(warning::quorum_degraded), own(warning::stop_failed),
+                                           own(warning::start_would_fail), own(warning::files_unsaved),
+                                           has_disk ? of_cluster(finding::fencing_test_failed) : nullptr}))
+      return unprotected(problem, "");
+    if (!has_standby_fields())
+      return {ServiceState::unknown, nullptr, "the answering node runs an earlier release",
+              "Check the standbys with: holdfast group drill"};
+    if (!group_.standby().empty()) {
+      std::vector<std::string> off;
+      for (const auto* resource : service_.resources)
+        if (!is_online(resource)) off.push_back(resource->name());
+      return {ServiceState::is_protected, nullptr,
+              fmt::format("{} can take over{}", group_.standby(),
+                          off.empty() ? "" : "; runs without " + some_names(off))};
+    }
+    return unprotected(first_of({absence_of_standbys(), own(warning::node_not_ready),
+                                 own(finding::no_standby), own(warning::connectivity_lost)}),
+                       group_.standby_problem());
+  }
+
+  bool has_standby_fields() const { return !group_.standby().empty() || !group_.standby_problem().empty(); }
+
+  // Returns null if a second node is up.
+  HealthProblem* absence_of_standbys() const {
+    if (of_cluster(warning::single_node) == nullptr) return nullptr;
+    for (const auto& node : status_.nodes())
+      if (HealthProblem* absence = problems_.absence_of(node.name())) return absence;
+    return nullptr;
+  }
+
+  Assessment unprotected(HealthProblem* problem, const std::string& otherwise) {
+    return {ServiceState::not_protected,
+            problem != nullptr ? problem : problems_.add(finding::no_standby, otherwise, ask_why())};
+  }
+
+  Assessment down(HealthProblem* problem) {
+    return {
+        ServiceState::down,
+        problem != nullptr
+            ? problem
+            : problems_.add(warning::group_offline,
+                            with_reason(fmt::format("group '{}' is {}", group_.name(), group_.state_text()),
+                                        group_.reason()),
+                            ask_why())};
+  }
+
+  const api::Status& status_;
+  const Service& service_;
+  const api::GroupStatus& group_;
+  ProblemList& problems_;
+};
+
+std::map<std::string, Service> services_of(const api::Status& status) {
+  std::map<std::string, Service> services;
+  for (const auto& group : status.groups())
+    if (group.instance_of().empty())
+      services[group.name()].group = &group;
+    else if (group.state_text() == "Online")
+      services[group.instance_of()].instances.push_back(group.owner());
+  for (const auto& resource : status.resources()) services[resource.group()].resources.push_back(&resource);
+  std::erase_if(services, [](const auto& entry) { return entry.second.group == nullptr; });
+  return services;
+}
+
+std::string summary_of(const api::Status& status, const Health& health) {
+  if (health.services.empty() && !is_seen_from_member(status))
+    return "The services are unknown from this node, which is not a member.";
+  std::map<ServiceState, std::vector<std::string>> names;
+  for (const auto& service : health.services) names[service.state].push_back(service.name);
+  std::string text = names.empty() ? "The cluster has no services" : "";
+  for (const auto& [state, services] : names)
+    append_item(
+        text, "; ",
+        fmt::format("{} {} {}", some_names(services), services.size() == 1 ? "is" : "are", words_of(state)));
+  const auto count = std::ranges::count_if(
+      health.problems, [](const auto& problem) { return problem.severity != Severity::note; });
+  return count == 0 ? text + "."
+                    : fmt::format("{}. {} {} attention.", text, count,
+                                  count == 1 ? "problem needs" : "problems need");
+}
+
+}  // namespace
+
+const char* code_of(ServiceState state) {
+  return std::array{"down", "unknown", "not-protected", "changing", "maintenance", "protected", "offline"}.at(
+      static_cast<size_t>(state));
+}
+
+const char* words_of(ServiceState state) {
+  return std::array{"down",      "unknown from this node", "not protected", "changing", "in maintenance",
+                    "protected", "offline on purpose"}
+      .at(static_cast<size_t>(state));
+}
+
+Severity severity_of(ServiceState state) {
+  if (state == ServiceState::down) return Severity::critical;
+  return state < ServiceState::is_protected ? Severity::warning : Severity::ok;
+}
+
+Health assess_health(const api::Status& status) {
+  Health health;
+  ProblemList problems(status);
+  for (const auto& [name, service] : services_of(status)) {
+    auto [state, problem, cause, next] = Assessor(status, service, &problems).assess();
+    if (problem != nullptr) {
+      problem->services.push_back(name);
+      problem->severity = std::min(problem->severity, severity_of(state));
+      if (state == ServiceState::down || problems.of_group(warning::resource_failed, name) == nullptr)
+        problems.explain_group(name, problem);
+      cause = problem->text;
+      next = problem->next;
+    }
+    health.services.push_back({name, state, service.group->owner(), std::move(cause), std::move(next)});
+    health.severity = std::min(health.severity, severity_of(state));
+  }
+  std::ranges::stable_sort(health.services, {}, &ServiceHealth::state);
+  health.problems = problems.grouped();
+  for (const auto& problem : health.problems)
+    if (problem.severity != Severity::note) health.severity = std::min(health.severity, problem.severity);
+  health.summary = summary_of(status, health);
+  return health;
+}
+
+}  // namespace holdfast::core

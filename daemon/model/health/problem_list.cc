@@ -1,0 +1,185 @@
+#include "model/health/problem_list.h"
+
+#include <set>
+#include <span>
+
+#include "base/strings.h"
+#include "model/codes/released_text.h"
+
+namespace holdfast::core {
+namespace {
+
+constexpr size_t names_max = 3, problems_per_code_max = 3;
+
+bool is_member(const api::NodeStatus& node) {
+  return node.state_text() == "Up" || node.state_text() == "Paused";
+}
+
+}  // namespace
+
+bool is_seen_from_member(const api::Status& status) {
+  return status.phase() == "member" || status.phase() == "regroup";
+}
+
+std::string some_names(const std::vector<std::string>& names) {
+  if (names.size() < 2) return join(names);
+  if (names.size() <= names_max + 1)
+    return fmt::format("{} and {}", join(std::span(names).first(names.size() - 1)), names.back());
+  return fmt::format("{} and {} more", join(std::span(names).first(names_max)), names.size() - names_max);
+}
+
+ProblemList::ProblemList(const api::Status& status) {
+  if (!is_seen_from_member(status)) {  // The other warnings come from an outdated database.
+    add(make_warning(finding::not_member, {},
+                     with_reason(fmt::format("node '{}' is {}", status.node_name(), status.phase()),
+                                 status.phase_reason())));
+    for (const auto& found : warnings_of(status))
+      if (found.code() == warning::login_failed || found.code() == warning::quorum_paths_failed ||
+          found.code() == warning::stop_failed)
+        add(found);
+    add_networks(status);
+    return;
+  }
+  for (const auto& group : status.groups())
+    service_of_group_[group.name()] = group.instance_of().empty() ? group.name() : group.instance_of();
+  for (const auto& resource : status.resources()) resources_[resource.name()] = &resource;
+  for (const auto& found : warnings_of(status))
+    if (found.code() != warning::node_not_ready) add(found);
+  for (const auto& found : status.findings()) add(found);
+  if (!status.warning_details().empty()) add_readiness_problems(status);
+  add_networks(status);
+  link_effects(status);
+}
+
+HealthProblem* ProblemList::find(const Index& index, const char* code, const std::string& name) {
+  const auto [first, end] = index.equal_range({code, name});
+  return first == end ? nullptr : first->second;
+}
+
+HealthProblem* ProblemList::absence_of(const std::string& node) const {
+  using namespace warning;
+  for (const char* code : {fence_failed, fence_pending, replica_diverged, node_fenced, node_down,
+                           node_stopped, node_away, node_not_joined})
+    if (HealthProblem* problem = of_node(code, node)) return problem;
+  return nullptr;
+}
+
+HealthProblem* ProblemList::add(const std::string& code, const std::string& text, const std::string& next) {
+  const ProblemKind& kind = problem_kind(code);
+  HealthProblem*& problem = by_text_[text];
+  if (problem == nullptr)
+    problem =
+        &problems_.emplace_back(HealthProblem{kind.severity, code, text, next.empty() ? kind.next : next});
+  return problem;
+}
+
+void ProblemList::add(const api::Warning& warning) {
+  std::string text = warning.text();
+  if (const std::string end = ". " + warning.next(); text.ends_with(end))
+    text.resize(text.size() - end.size());
+  HealthProblem* problem = add(warning.code(), text, warning.next());
+  const auto resource = resources_.find(warning.resource());
+  by_group_.insert(
+      {{warning.code(),
+        service_of_group_[resource == resources_.end() ? warning.group() : resource->second->group()]},
+       problem});
+  by_node_.insert({{warning.code(), warning.node()}, problem});
+}
+
+// The warnings have one line for each node, and do not name their groups in a field.
+void ProblemList::add_readiness_problems(const api::Status& status) {
+  struct Affected {
+    std::set<std::string> nodes, services;
+  };
+  std::map<std::string, Affected> faults;
+  std::map<std::string, std::string> owners;
+  for (const auto& group : status.groups()) owners[group.name()] = group.owner();
+  for (const auto& node : status.nodes())
+    for (const auto& problem : node.readiness_problems()) {
+      if (!is_member(node)) break;
+      if (!problem.resource().empty()) {
+        const auto found = resources_.find(problem.resource());
+        if (found == resources_.end() || owners[found->second->group()] == node.name()) continue;
+        const auto& allowed = found->second->possible_owners();
+        if (!allowed.empty() && !is_in(node.name(), allowed)) continue;
+        faults[problem.why()].services.insert(service_of_group_[found->second->group()]);
+      }
+      faults[problem.why()].nodes.insert(node.name());
+    }
+  const auto quoted = [](const std::set<std::string>& names) {
+    std::vector<std::string> out;
+    out.reserve(names.size());
+    for (const auto& name : names) out.push_back("'" + name + "'");
+    return some_names(out);
+  };
+  for (const auto& [why, affected] : faults) {
+    HealthProblem* problem =
+        add(warning::node_not_ready,
+            fmt::format("{} {}{}: {}", affected.nodes.size() == 1 ? "node" : "nodes", quoted(affected.nodes),
+                        affected.services.empty() ? "" : " cannot run " + quoted(affected.services), why));
+    for (const auto& service : affected.services)
+      by_group_.insert({{warning::node_not_ready, service}, problem});
+  }
+}
+
+void ProblemList::add_networks(const api::Status& status) {
+  for (const auto& network : status.networks()) {
+    if (network.state() == "up") continue;
+    std::vector<std::string> silent;
+    for (const auto& node : status.nodes())
+      if (is_member(node) && node.id() != status.node_id() && !is_in(node.id(), network.reachable_nodes()))
+        silent.push_back(node.name());
+    add(finding::network_down,
+        fmt::format("network {} is {}: {} {}", network.name(), network.state(), status.node_name(),
+                    silent.empty() ? "has no link" : "gets no heartbeats from " + some_names(silent)));
+  }
+}
+
+void ProblemList::link_effects(const api::Status& status) {
+  using namespace warning;
+  for (const auto& node : status.nodes())
+    if (HealthProblem* absence = absence_of(node.name()))
+      for (const auto* effect :
+           {of_node(node_down, node.name()), of_node(node_stopped, node.name()), of_node(single_node, "")})
+        cause_of_.try_emplace(effect, absence);
+  if (HealthProblem* quorum = of_node(quorum_degraded, ""))
+    for (const auto& problem : problems_)
+      if (is_in(problem.code,
+                std::array{quorum_unreachable, quorum_paths_failed, witness_failed, states_unknown}))
+        cause_of_.try_emplace(&problem, quorum);
+}
+
+void ProblemList::explain_group(const std::string& group, HealthProblem* cause) {
+  using namespace warning;
+  for (const char* code : {group_failed, group_offline, group_partly_online, resource_failed})
+    for (auto [effect, end] = by_group_.equal_range({code, group}); effect != end; ++effect)
+      cause_of_.try_emplace(effect->second, cause);
+}
+
+std::vector<HealthProblem> ProblemList::grouped() {
+  std::vector<HealthProblem*> shown;
+  for (HealthProblem& problem : problems_)
+    if (const auto cause = cause_of_.find(&problem);
+        cause != cause_of_.end() && cause->second != &problem && problem.services.empty())
+      cause->second->details.push_back(problem.text);
+    else
+      shown.push_back(&problem);
+  std::ranges::stable_sort(shown, {}, [](const HealthProblem* problem) {
+    return std::pair(problem->severity, problem->services.empty());
+  });
+  std::vector<HealthProblem> out;
+  std::map<std::string, std::vector<size_t>> places;  // by code
+  for (HealthProblem* problem : shown) {
+    auto& same = places[problem->code];
+    if (same.size() >= problems_per_code_max && problem->services.empty() && problem->details.empty() &&
+        problem->code != warning::unknown) {
+      out[same.back()].details.push_back(problem->text);
+    } else {
+      same.push_back(out.size());
+      out.push_back(std::move(*problem));
+    }
+  }
+  return out;
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,119 @@
+#include "model/health/health.h"
+
+#include <gtest/gtest.h>
+
+#include "model/codes/codes.h"
+
+namespace holdfast::core {
+namespace {
+
+// The groups db and web run on n1, and n2 can take them.
+class HealthTest : public testing::Test {
+ protected:
+  HealthTest() {
+    status_.set_phase("member");
+    for (const char* name : {"n1", "n2"}) {
+      auto* node = status_.add_nodes();
+      node->set_name(name);
+      node->set_state_text("Up");
+    }
+    for (const std::string name : {"db", "web"}) {
+      auto* group = status_.add_groups();
+      group->set_name(name);
+      group->set_state_text("Online");
+      group->set_owner("n1");
+      group->set_standby("n2");
+      group->add_resources(name + "-service");
+      auto* resource = status_.add_resources();
+      resource->set_name(name + "-service");
+      resource->set_group(name);
+      resource->set_state_text("Online");
+    }
+  }
+  void set_db(const char* state) {
+    status_.mutable_groups(0)->set_state_text(state);
+    status_.mutable_resources(0)->set_state_text(state);
+  }
+  ServiceState db() const {
+    const Health health = assess_health(status_);
+    return std::ranges::find(health.services, "db", &ServiceHealth::name)->state;
+  }
+
+  api::Status status_;
+};
+
+TEST_F(HealthTest, ANoteDoesNotChangeTheSummary) {
+  *status_.add_findings() = make_warning(finding::alert_untested, {}, "never tested");
+  const Health health = assess_health(status_);
+  EXPECT_EQ(health.summary, "db and web are protected.");
+  EXPECT_EQ(health.severity, Severity::ok);
+  EXPECT_EQ(health.problems.size(), 1U);
+}
+
+TEST_F(HealthTest, ADeadStandbyIsOneProblem) {
+  for (auto& group : *status_.mutable_groups()) {
+    group.clear_standby();
+    group.set_standby_problem("no standby");
+  }
+  warn(&status_, warning::node_down, {.node = "n2"}, "n2 is down", "Start it");
+  warn(&status_, warning::single_node, {}, "only one node");
+  const Health health = assess_health(status_);
+  ASSERT_EQ(health.problems.size(), 1U);
+  EXPECT_EQ(health.problems[0].services.size(), 2U);
+  EXPECT_EQ(health.services[0].state, ServiceState::not_protected);
+  EXPECT_EQ(health.services[0].cause, "n2 is down");
+  EXPECT_EQ(health.services[0].next, "Start it");
+}
+
+TEST_F(HealthTest, AFailureComesFirstAndOnce) {
+  set_db("Failed");
+  warn(&status_, warning::backup_old, {}, "old backup");
+  warn(&status_, warning::group_failed, {.group = "db"}, "db failed");
+  warn(&status_, warning::resource_failed, {.resource = "db-service"}, "no such file");
+  const Health health = assess_health(status_);
+  ASSERT_EQ(health.problems.size(), 2U);
+  EXPECT_EQ(health.problems[0].text, "no such file");
+  EXPECT_EQ(health.severity, Severity::critical);
+}
+
+TEST_F(HealthTest, MaintenanceDoesNotHideAFailure) {
+  set_db("Failed");
+  warn(&status_, warning::cluster_maintenance, {}, "maintenance");
+  warn(&status_, warning::resource_failed, {.resource = "db-service"}, "no such file");
+  EXPECT_EQ(db(), ServiceState::maintenance);
+  EXPECT_EQ(assess_health(status_).problems.size(), 2U);
+}
+
+TEST_F(HealthTest, OfflineIsDownUnlessItIsWanted) {
+  set_db("Offline");
+  EXPECT_EQ(db(), ServiceState::down);
+  status_.mutable_resources(0)->set_offline_on_purpose(true);
+  EXPECT_EQ(db(), ServiceState::offline);
+  warn(&status_, warning::stop_failed, {.resource = "db-service"}, "may still run");
+  EXPECT_EQ(db(), ServiceState::down);
+}
+
+TEST_F(HealthTest, AFailedFencingTestConcernsServicesWithDisks) {
+  *status_.add_findings() = make_warning(finding::fencing_test_failed, {}, "failed");
+  EXPECT_EQ(db(), ServiceState::is_protected);
+  status_.mutable_resources(0)->set_type("physical-disk");
+  EXPECT_EQ(db(), ServiceState::not_protected);
+}
+
+TEST_F(HealthTest, AnOutsiderOrAnEarlierReleaseClaimsNothing) {
+  status_.set_phase("joining");
+  EXPECT_EQ(db(), ServiceState::unknown);
+  status_.set_phase("member");
+  status_.mutable_groups(0)->clear_standby();
+  EXPECT_EQ(db(), ServiceState::unknown);
+}
+
+TEST_F(HealthTest, ManyWarningsOfOneKindAreFoldedAndNoneIsLost) {
+  for (int i = 0; i < 100; ++i) warn(&status_, warning::changes_pending, {}, std::to_string(i));
+  const Health health = assess_health(status_);
+  ASSERT_EQ(health.problems.size(), 3U);
+  EXPECT_EQ(health.problems.back().details.size(), 97U);
+}
+
+}  // namespace
+}  // namespace holdfast::core
