@@ -128,6 +128,7 @@ def test_two_namespaces_of_one_array_cause_a_warning():
     with NvmeCluster(1) as c:
         node, witness = c.nodes[0], Witness(c.nodes[0])
         witness.start()
+        local(node, "disk", "reserve", "--quorum", DATA)
         local(node, "quorum", "set", node.status()["quorum"]["device"], DATA, "node:n1")
         wait_for("the status warns", lambda: "share an array" in node.cli("status").stdout)
 
