@@ -33,7 +33,7 @@ def disk(c):
 
 
 def array(c):
-    c.nodes[0].cli("cluster", "set", "QuorumStallMaxMs=600000")
+    c.nodes[0].cli("cluster", "set", "QuorumStallMaxMs=60000")
     c.target.freeze()
     return "not-protected", "quorum lun does not answer"
 
@@ -44,10 +44,12 @@ def witness(c):
     return "not-protected", "witness node:n2 does not answer"
 
 
-def module(c):
-    """A namespace cannot load the module, so this writes the record of a node that has it."""
-    c.nodes[0].cli("db", "set", "--force", "nodes/1", "Protection=write gate")
-    return "protected", "kernel module is missing on 'n2'"
+def watchdog(c):
+    second = c.nodes[1]
+    second.stop()
+    second.config.write_text(second.config.read_text().replace('device = ""', f'device = "{c.folder}/absent"'))
+    second.start()
+    return "protected", "'n2' has no watchdog"
 
 
 def agent(c):
@@ -78,7 +80,7 @@ def move(c):
     return "not-protected", "'n2' has failed to run 'web'"
 
 
-FAULTS = {fault.__name__: fault for fault in (network, standby, paused, disk, array, witness, module, agent, program, alert, move)}
+FAULTS = {fault.__name__: fault for fault in (network, standby, paused, disk, array, witness, watchdog, agent, program, alert, move)}
 
 
 def state_of(node, name="web"):

@@ -112,8 +112,7 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
                        "/troubleshooting/start-by-force.md",
                        quorum_.mismatch());
   if (quorum_.has_witnesses() && !quorum_.reaches())
-    return fmt::format("no member answers, and this node reaches no majority of the witnesses ({})",
-                       quorum_.witnesses().problems());
+    return "no member answers, and this node reaches no majority of the witnesses";
   if (!seen || !quorum_.reaches()) return "no member answers, and the quorum LUN is not reachable";
   if (now - seen->read_at > head_fresh_max) return "no member answers; reading the quorum LUN";
   if (!seen->head.valid) return "the quorum LUN holds no valid superblock";

@@ -28,6 +28,13 @@ bool is_online(const api::ResourceStatus* resource) {
   return resource->state_text() == "Online";
 }
 
+// Addresses and storage alone are not a running service.
+bool serves_clients(const api::ResourceStatus* resource) {
+  return is_online(resource) &&
+         is_in(resource->type(),
+               split("systemd-unit generic-program script ocf-agent nfs-export iscsi-target", ' '));
+}
+
 class Assessor {
  public:
   Assessor(const api::Status& status, const Service& service, ProblemList* problems)
@@ -126,8 +133,10 @@ class Assessor {
     };
     if (group_.state_text() == "Online" || std::ranges::none_of(service_.resources, is_missing))
       return std::nullopt;
-    if (HealthProblem* added = own(warning::new_resource_failed)) return unprotected(added, "");
-    return down(first_of({blocker, own(warning::group_partly_online)}));
+    if (HealthProblem* added = own(warning::new_resource_failed);
+        added != nullptr && std::ranges::any_of(service_.resources, serves_clients))
+      return unprotected(added, "");
+    return down(first_of({blocker, own(warning::new_resource_failed), own(warning::group_partly_online)}));
   }
 
   std::string blockage_of(const api::ResourceStatus& resource) const {

@@ -32,7 +32,10 @@ ProblemList::ProblemList(const api::Status& status) {
   if (!is_seen_from_member(status)) {  // The other warnings come from an outdated database.
     add(make_warning(finding::not_member, {},
                      with_reason(fmt::format("node '{}' is {}", status.node_name(), status.phase()),
-                                 status.phase_reason())));
+                                 status.phase_reason()),
+                     status.quorum().state() == "unreachable"
+                         ? "Check the array and the other nodes. Show the errors with: holdfast quorum status"
+                         : ""));
     for (const auto& found : warnings_of(status))
       if (found.code() == warning::login_failed || found.code() == warning::quorum_paths_failed ||
           found.code() == warning::stop_failed)
@@ -112,11 +115,13 @@ void ProblemList::add_readiness_problems(const api::Status& status) {
     for (const auto& name : names) out.push_back("'" + name + "'");
     return some_names(out);
   };
-  for (const auto& [why, affected] : faults) {
+  for (const auto& [reason, affected] : faults) {
+    const auto [why, hint] = split_hint(reason);
     HealthProblem* problem =
         add(warning::node_not_ready,
             fmt::format("{} {}{}: {}", affected.nodes.size() == 1 ? "node" : "nodes", quoted(affected.nodes),
-                        affected.services.empty() ? "" : " cannot run " + quoted(affected.services), why));
+                        affected.services.empty() ? "" : " cannot run " + quoted(affected.services), why),
+            hint);
     for (const auto& service : affected.services)
       by_group_.insert({{warning::node_not_ready, service}, problem});
   }
