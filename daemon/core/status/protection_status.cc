@@ -1,6 +1,8 @@
 #include "core/status/protection_status.h"
 
 #include "base/text/shell_word.h"
+#include "core/failover/placement/admission.h"
+#include "core/failover/placement/history.h"
 #include "core/failover/placement/policy.h"
 #include "model/codes/codes.h"
 #include "model/health/problem_list.h"
@@ -18,8 +20,8 @@ api::Warning quorum_dependence(const api::Status& status, const Survival& surviv
                                const std::string& owner) {
   const auto can_continue = [&](const auto& node) { return node.name() != owner && node.reaches_lun(); };
   if (!is_in(owner, survival.needed_nodes) && std::ranges::any_of(status.nodes(), can_continue)) return {};
-  for (const char* code : {warning::quorum_unreachable, warning::witness_lost, warning::witness_failed,
-                           warning::witnesses_shared})
+  for (const char* code : {warning::quorum_degraded, warning::quorum_unreachable, warning::witness_lost,
+                           warning::witness_failed, warning::witnesses_shared})
     for (const auto& cause : status.warning_details())
       if (cause.code() == code) return cause;
   return make_warning(finding::no_standby, {},
@@ -27,22 +29,40 @@ api::Warning quorum_dependence(const api::Status& status, const Survival& surviv
                       "Show the witnesses with: holdfast quorum status");
 }
 
-// Returns the node that the group has left within FailoverPeriod because it failed there.
-NodeId node_of_last_failure(const Situation& now, const api::GroupStatus& group) {
+// Returns the nodes that the group has left within FailoverPeriod, if its last move followed a failure.
+NodeSet nodes_of_last_failures(const Situation& now, const api::GroupStatus& group) {
   if (group.owner_cause() != owner_cause::resource) return {};
   const Tree::Key& key = now.tree.key(group_path(group.name()));
-  const uint64_t left_ms =
-      now.tree.get(fmt::format("{}/History/{}", group_path(group.name()), group.generation()), history::Time);
-  return within_span(left_ms, failover::failover_period_ms(key), now.wall_ms)
-             ? NodeId{key.get(group::PreviousOwner)}
-             : NodeId();
+  auto moves = read_history(now.tree, group.name());
+  NodeSet nodes;
+  // The return from a failed move does not count as a failover.
+  for (uint64_t count = std::max<uint64_t>(recent_failovers(key, now.wall_ms), 1);
+       count > 0 && !moves.empty(); --count, moves.pop_back())
+    if (!moves.back().from.is_none() &&
+        within_span(moves.back().wall_ms, failover::failover_period_ms(key), now.wall_ms))
+      nodes.add(moves.back().from);
+  return nodes;
+}
+
+// Returns why the group would not start after a takeover by any node, or an empty string.
+std::string takeover_problem(const Situation& now, const std::string& group) {
+  if (now.tree.get(group_path(group), group::Priority) == 0)
+    return "a group with Priority=0 stays offline after a failover";
+  for (const std::string& name : {group, now.relations().placed_with(group)})
+    if (failover::read_group(now.tree, name).maintenance)
+      return fmt::format("group '{}' is in maintenance, and does not fail over", name);
+  const std::string awaited =
+      failover::awaited_group(now.tree, failover::read_group(now.tree, group), now.members, {}, now.wall_ms);
+  return awaited.empty()
+             ? ""
+             : fmt::format("a start would wait for group '{}', which is not online (Dependencies)", awaited);
 }
 
 // Asks the question of a takeover. The scheduler would also try a node that is not ready, but such a node
 // protects nothing. Returns the next step if there is no standby.
 std::string find_standby(const Situation& now, api::GroupStatus* group) {
   const NodeId owner{now.tree.get(group_path(group->name()), group::Owner)};
-  const NodeId failed_on = node_of_last_failure(now, *group);
+  const NodeSet failed_on = nodes_of_last_failures(now, *group);
   auto question =
       now.snapshot().joint_question(group->name(), PlacementCause::node_failure, NodeSet::of(owner));
   std::string next;
@@ -52,7 +72,7 @@ std::string find_standby(const Situation& now, api::GroupStatus* group) {
     if (!node.fitness.ok()) continue;
     if (!node.out_of_reach.empty() || node.connectivity != 0) {
       node.fitness = {Unfit::unsuitable, node.penalty_text()};
-    } else if (node.id == failed_on) {
+    } else if (failed_on.contains(node.id)) {
       node.fitness = {Unfit::unsuitable, fmt::format("has failed to run '{}'", group->name())};
       next = fmt::format("Correct the cause, then test it with: holdfast group move {} {}",
                          shell_word(now.relations().placed_with(group->name())), node.name);
@@ -70,26 +90,50 @@ std::string find_standby(const Situation& now, api::GroupStatus* group) {
   return reasons.empty() ? "Add a node. See: holdfast setup --help" : next;
 }
 
+// A group cannot outlive its node if it needs a group that cannot.
+void spread_to_dependents(const Tree& tree, api::Status* status) {
+  std::multimap<std::string, api::GroupStatus*> dependents;
+  std::vector<const api::GroupStatus*> open;
+  for (auto& group : *status->mutable_groups()) {
+    if (group.standby().empty()) open.push_back(&group);
+    for (const auto field : {group::Requires, group::Dependencies})
+      for (const auto& needed : tree.get(group_path(group.name()), field)) dependents.emplace(needed, &group);
+  }
+  for (size_t i = 0; i < open.size(); ++i)
+    for (auto [entry, end] = dependents.equal_range(open[i]->name()); entry != end; ++entry) {
+      api::GroupStatus* group = entry->second;
+      if (group->standby().empty() || group->owner() != open[i]->owner()) continue;
+      group->clear_standby();
+      group->set_standby_problem(fmt::format("the needed group '{}' has no standby", entry->first));
+      open.push_back(group);
+    }
+}
+
 void find_standbys(const Situation& now, api::Status* status) {
   const Survival survival = survival_of(*status, witnesses_in(*status));
-  std::map<std::string, api::Warning> dependences;  // by node
+  std::map<std::string, api::Warning>
+      dependences;  // by owner; a parallel group has none, and depends on each node
   for (const auto& node : status->nodes())
-    dependences[node.name()] = quorum_dependence(*status, survival, node.name());
+    if (const auto cause = quorum_dependence(*status, survival, node.name());
+        !cause.text().empty() && now.members.size() > 1)
+      dependences[""] = dependences[node.name()] = cause;
   for (auto& group : *status->mutable_groups()) {
-    if (group.parallel() || !group.instance_of().empty() || !group.state_text().ends_with("Online")) {
+    if (group.parallel() || !group.instance_of().empty() || !group.state_text().ends_with("Online"))
       group.set_standby_problem("the group is parallel, or does not run");
-    } else if (const std::string next = find_standby(now, &group); !next.empty()) {
+    else if (std::string problem = takeover_problem(now, group.name()); !problem.empty())
+      group.set_standby_problem(std::move(problem));
+    else if (const std::string next = find_standby(now, &group); !next.empty())
       *status->add_findings() =
           make_warning(finding::no_standby, {.group = group.name()}, group.standby_problem(), next);
-    } else if (const auto& cause = dependences[group.owner()];
-               !cause.text().empty() && !group.standby().empty()) {
-      group.clear_standby();
-      group.set_standby_problem(cause.text());
-      api::Warning& found = *status->add_findings() = cause;  // The same text makes them one problem.
-      found.set_code(finding::no_standby);
-      found.set_group(group.name());
-    }
+    const auto cause = dependences.find(group.owner());
+    if (cause == dependences.end() || (group.standby().empty() && !group.parallel())) continue;
+    group.clear_standby();
+    group.set_standby_problem(cause->second.text());
+    api::Warning& found = *status->add_findings() = cause->second;  // The same text makes them one problem.
+    found.set_code(finding::no_standby);
+    found.set_group(group.name());
   }
+  spread_to_dependents(now.tree, status);
 }
 
 void add_finding(api::Status* status, const char* code, std::string text, std::string next) {

@@ -288,6 +288,13 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
     if (members.contains(owner) && !in_maintenance(tree, owner) && members.size() > 1)
       if (const auto time = expected_failover(tree, timing, resources))
         out->set_failover_ms(static_cast<uint32_t>(std::min<int64_t>(time->ms(), UINT32_MAX)));
+    if (state == GroupState::offline && members.contains(owner) && failover::should_run(tree, name))
+      if (const auto awaited =
+              failover::awaited_group(tree, failover::read_group(tree, name), members, {}, UINT64_MAX - 1);
+          !awaited.empty()) {
+        out->set_reason(fmt::format("waiting for group '{}' (Dependencies)", awaited));
+        out->clear_reason_time_ms();
+      }
     if (relations.contains(name)) fill_relations(tree, related, out, status);
     // Each instance has its own warnings.
     if (!out->parallel() || state == GroupState::offline)

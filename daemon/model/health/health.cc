@@ -21,18 +21,22 @@ struct Assessment {
 struct Service {
   const api::GroupStatus* group = nullptr;
   std::vector<const api::ResourceStatus*> resources;
-  std::vector<std::string> instances;  // The nodes on which an instance of a parallel group is online.
+  std::vector<std::string> instances;  // The members on which an instance of a parallel group runs.
+  std::string in_maintenance;          // The group or one of its instances, if any.
 };
 
 bool is_online(const api::ResourceStatus* resource) {
   return resource->state_text() == "Online";
 }
 
-// Addresses and storage alone are not a running service.
+// Addresses and storage alone are not a service.
+bool is_server(const api::ResourceStatus* resource) {
+  return is_in(resource->type(), std::array{"systemd-unit", "generic-program", "script", "ocf-agent",
+                                            "nfs-export", "iscsi-target"});
+}
+
 bool serves_clients(const api::ResourceStatus* resource) {
-  return is_online(resource) &&
-         is_in(resource->type(),
-               split("systemd-unit generic-program script ocf-agent nfs-export iscsi-target", ' '));
+  return is_online(resource) && is_server(resource);
 }
 
 class Assessor {
@@ -47,8 +51,7 @@ class Assessor {
       return {ServiceState::unknown,
               first_of({of_cluster(warning::quorum_degraded), of_owner(warning::states_unknown)}),
               "the owner sends no reports", "Check the quorum with: holdfast quorum status"};
-    for (const auto rule : {&Assessor::if_offline, &Assessor::if_in_maintenance, &Assessor::if_parallel,
-                            &Assessor::if_interrupted})
+    for (const auto rule : {&Assessor::if_offline, &Assessor::if_in_maintenance, &Assessor::if_interrupted})
       if (auto found = (this->*rule)()) return std::move(*found);
     return protection();
   }
@@ -93,25 +96,28 @@ class Assessor {
                         fmt::format("Leave maintenance with: holdfast cluster maintenance --off {}:{}", kind,
                                     shell_word(name))};
     };
-    if (group_.maintenance()) return of("group", group_.name());
+    if (!service_.in_maintenance.empty()) return of("group", service_.in_maintenance);
     const auto excused = std::ranges::find_if(service_.resources, &api::ResourceStatus::maintenance);
     const auto has_failed = [](const auto* resource) {
       return resource->state_text() == "Failed" && !resource->maintenance();
     };
-    if (excused == service_.resources.end() || std::ranges::any_of(service_.resources, has_failed))
+    if (excused == service_.resources.end() || group_.state_text() == "Offline" ||
+        std::ranges::any_of(service_.resources, has_failed))
       return std::nullopt;
     return of("resource", (*excused)->name());
   }
 
-  std::optional<Assessment> if_parallel() {
-    if (service_.instances.empty()) return std::nullopt;
+  Assessment protection_of_instances() {
+    if (HealthProblem* problem = first_of({own(finding::no_standby), own(warning::new_resource_failed)}))
+      return unprotected(problem, "");
     if (service_.instances.size() > 1)
-      return Assessment{ServiceState::is_protected, nullptr, "runs on " + some_names(service_.instances)};
+      return {ServiceState::is_protected, nullptr, "runs on " + some_names(service_.instances)};
     return unprotected(first_of({own(warning::resource_failed), absence_of_standbys()}),
-                       fmt::format("only the instance on '{}' is online", service_.instances.front()));
+                       "fewer than two instances are known to run");
   }
 
   std::optional<Assessment> if_interrupted() {
+    if (!service_.instances.empty()) return std::nullopt;
     HealthProblem* blocker = first_of({own(warning::stop_failed), of_cluster(warning::quorum_degraded)});
     if (group_.state_text() == "Failed")
       return down(
@@ -164,6 +170,12 @@ class Assessor {
   }
 
   Assessment protection() {
+    if (const auto server = std::ranges::find_if(service_.resources, is_server);
+        server != service_.resources.end() && (*server)->offline_on_purpose() && service_.instances.empty() &&
+        std::ranges::none_of(service_.resources, serves_clients))
+      return {ServiceState::offline, nullptr,
+              fmt::format("resource '{}' is set to stay offline", (*server)->name()),
+              "Start it with: holdfast resource online " + shell_word((*server)->name())};
     const bool has_disk = std::ranges::any_of(
         service_.resources, [](const auto* resource) { return resource->type() == "physical-disk"; });
     if (HealthProblem* problem = first_of({of_cluster(warning::quorum_degraded), own(warning::stop_failed),
@@ -173,6 +185,7 @@ class Assessor {
     if (!has_standby_fields())
       return {ServiceState::unknown, nullptr, "the answering node runs an earlier release",
               "Check the standbys with: holdfast group drill"};
+    if (group_.parallel()) return protection_of_instances();
     if (!group_.standby().empty()) {
       std::vector<std::string> off;
       for (const auto* resource : service_.resources)
@@ -220,12 +233,21 @@ class Assessor {
 
 std::map<std::string, Service> services_of(const api::Status& status) {
   std::map<std::string, Service> services;
-  for (const auto& group : status.groups())
-    if (group.instance_of().empty())
-      services[group.name()].group = &group;
-    else if (group.state_text() == "Online")
-      services[group.instance_of()].instances.push_back(group.owner());
+  std::vector<std::string> members;
+  for (const auto& node : status.nodes())
+    if (is_member(node)) members.push_back(node.name());
+  for (const auto& group : status.groups()) {
+    Service& service = services[group.instance_of().empty() ? group.name() : group.instance_of()];
+    if (group.maintenance() && service.in_maintenance.empty()) service.in_maintenance = group.name();
+    if (group.instance_of().empty()) service.group = &group;
+  }
   for (const auto& resource : status.resources()) services[resource.group()].resources.push_back(&resource);
+  for (const auto& group : status.groups())
+    if (!group.instance_of().empty() && is_in(group.owner(), members) &&
+        (group.state_text() == "Online" ||
+         (group.state_text() == "PartialOnline" &&
+          std::ranges::any_of(services[group.name()].resources, serves_clients))))
+      services[group.instance_of()].instances.push_back(group.owner());
   std::erase_if(services, [](const auto& entry) { return entry.second.group == nullptr; });
   return services;
 }
@@ -273,11 +295,14 @@ Health assess_health(const api::Status& status) {
     if (problem != nullptr) {
       problem->services.push_back(name);
       problem->severity = std::min(problem->severity, severity_of(state));
-      if (state == ServiceState::down || problems.of_group(warning::resource_failed, name) == nullptr)
-        problems.explain_group(name, problem);
       cause = problem->text;
       next = problem->next;
     }
+    // Maintenance or a missing standby must not hide a failure.
+    HealthProblem* failure =
+        state == ServiceState::down ? nullptr : problems.of_group(warning::resource_failed, name);
+    if (failure != nullptr || problem != nullptr)
+      problems.explain_group(name, failure != nullptr ? failure : problem);
     health.services.push_back({name, state, service.group->owner(), std::move(cause), std::move(next)});
     health.severity = std::min(health.severity, severity_of(state));
   }

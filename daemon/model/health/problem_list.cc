@@ -11,11 +11,11 @@ namespace {
 
 constexpr size_t names_max = 3, problems_per_code_max = 3;
 
+}  // namespace
+
 bool is_member(const api::NodeStatus& node) {
   return node.state_text() == "Up" || node.state_text() == "Paused";
 }
-
-}  // namespace
 
 bool is_seen_from_member(const api::Status& status) {
   return status.phase() == "member" || status.phase() == "regroup";
@@ -147,6 +147,14 @@ void ProblemList::link_effects(const api::Status& status) {
       for (const auto* effect :
            {of_node(node_down, node.name()), of_node(node_stopped, node.name()), of_node(single_node, "")})
         cause_of_.try_emplace(effect, absence);
+  // A warning about several groups names none of them in its field.
+  for (auto [entry, end] = by_group_.equal_range({connectivity_lost, ""});
+       entry != end && entry->first.second.empty(); ++entry)
+    for (const auto& node : status.nodes())
+      for (const auto& check : node.connectivity_problems())
+        if (entry->second->text.ends_with(check.why()))
+          for (const auto& group : check.groups())
+            by_group_.insert({{connectivity_lost, group}, entry->second});
   if (HealthProblem* quorum = of_node(quorum_degraded, ""))
     for (const auto& problem : problems_)
       if (is_in(problem.code,

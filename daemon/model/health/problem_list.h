@@ -10,6 +10,7 @@
 
 namespace holdfast::core {
 
+bool is_member(const api::NodeStatus& node);
 bool is_seen_from_member(const api::Status& status);
 // Returns "a", "a and b" or "a, b, c and 2 more".
 std::string some_names(const std::vector<std::string>& names);

@@ -24,6 +24,7 @@ class Truthful(Rule):
             return
         yield from self.check_preview(outcome)
         yield from self.check_health(outcome)
+        yield from self.check_protection(outcome)
         for service in config.of_type(PROGRAM, ADDRESS):
             group, nodes = config.group_of(service), now.nodes_of(service)
             if len(nodes) > 1 and not config.is_parallel(group):
@@ -52,8 +53,20 @@ class Truthful(Rule):
                 has_standby = any(all(config.allows(name, node) for name in wanted) for node in now.members if node != service["owner"])
                 if state == "protected" and not (has_standby and all(now.nodes_of(name) for name in wanted)):
                     yield f"the status on {member} shows {group} as protected, but it lacks a service or a standby"
-                if state == "offline" and wanted:
+                if state == "offline" and not all(now.nodes_of(name) for name in wanted):
                     yield f"the status on {member} shows {group} as offline on purpose, but {sorted(wanted)} should run"
+
+    def check_protection(self, outcome: Outcome) -> Iterator[str]:
+        """A protected service survives the power cut of its node, unless a start fails or it gives way to another group."""
+        before, config = outcome.before, outcome.after.config
+        if outcome.step.event != "cut-power" or len(outcome.step.arguments) != 1 or not before.members or not self.is_predictable(outcome):
+            return
+        if any(config.enforced_rivals(group) or config.related(group, "ApartFrom") for group in config.groups):
+            return
+        for service in before.nodes[min(before.members)].status["health"]["services"]:
+            if service["state"] == "protected" and [service["owner"]] == outcome.step.arguments:
+                lost = [name for name in config.services(service["name"]) if before.nodes_of(name) and not outcome.after.nodes_of(name)]
+                yield from (f"{name} was shown as protected, but has not survived the power cut" for name in lost)
 
     @staticmethod
     def check_promises(outcome: Outcome) -> Iterator[str]:
