@@ -106,7 +106,7 @@ Result<Device> find_paths(const std::string& identity, const std::string& sys) {
   if (out.paths.empty())
     return fail(ErrorCode::not_found,
                 fmt::format("no disk with identity {} is attached to this node", identity), 0,
-                "List the attached disks with: grep -s . /sys/block/*/device/wwid /sys/block/*/wwid");
+                "Check the WWN with: holdfast disk list");
   return out;
 }
 

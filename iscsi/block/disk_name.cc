@@ -8,6 +8,7 @@
 
 #include "base/disk_identity.h"
 #include "base/io/read_file.h"
+#include "base/text/wwn.h"
 #include "iscsi/block/nvme_controllers.h"
 #include "kmod/user/gate.h"
 
@@ -16,31 +17,11 @@ namespace {
 
 namespace files = std::filesystem;
 
-// "wwn-0x6001…", "scsi-36001…", "36001…": udev and multipath spell identities so. Empty: it is none.
-std::string spelled_otherwise(const std::string& text) {
-  std::string digits = to_lower_ascii(text);
-  for (const std::string_view prefix : {"nvme-", "dm-uuid-mpath-", "mpath-"})
-    if (digits.starts_with(prefix) && is_disk_identity(digits.substr(prefix.size())) &&
-        digits.find("-part") == std::string::npos)
-      return digits.substr(prefix.size());
-  if (digits.starts_with("wwn-0x")) digits.replace(0, 6, "3");
-  for (const char* prefix : {"scsi-", "dm-uuid-mpath-", "mpath-"})
-    if (digits.starts_with(prefix)) digits.erase(0, std::string(prefix).size());
-  if (digits.size() < 2 || digits.find_first_not_of("0123456789abcdef") != std::string::npos) return {};
-  const char type = digits.front();  // of the designator, as VPD page 0x83 counts them
-  digits.erase(0, 1);
-  if (type == '3' && digits.size() == (digits.front() == '6' ? 32u : 16u)) return "naa." + digits;
-  if (type == '2' && (digits.size() == 16 || digits.size() == 24 || digits.size() == 32))
-    return "eui." + digits;
-  return {};
-}
-
 // In the letters of the disk itself, if it is attached. The text in a t10 identity has both kinds.
 std::string in_its_letters(const std::string& identity, const std::string& sys) {
   for (const auto& entry : entries_of(sys + "/block"))
     if (auto own = identity_of(sys, entry.filename()); same_letters(own, identity)) return own;
-  const std::string small = to_lower_ascii(identity);
-  return small.starts_with("t10.") ? "t10." + identity.substr(4) : small;
+  return parse_wwn(identity);
 }
 
 // What the kernel calls it at present, such as "sdb"; empty: it is not here. A service may have a private
@@ -85,7 +66,7 @@ Result<std::string> identity_behind(const std::string& name, const std::string& 
     // Any of the paths will do.
     for (const auto& path : files::directory_iterator(block + "/slaves", ignored))
       return identity_behind(path.path().filename(), text, sys);
-    if (auto identity = spelled_otherwise(uuid); !identity.empty()) return identity;
+    if (auto identity = parse_wwn(uuid); !identity.empty()) return identity;
   }
   if (name.starts_with("vd"))
     return fail(ErrorCode::unsupported, fmt::format("'{}' is a virtio disk, which has no reservations", text),
@@ -127,7 +108,12 @@ std::string identity_of(const std::string& sys, const std::string& name) {
 Result<std::string> identify(const std::string& text, const std::string& sys, const std::string& dev) {
   if (is_lun_url(text)) return text;
   if (is_disk_identity(text)) return in_its_letters(text, sys);
-  if (auto identity = spelled_otherwise(text); !identity.empty()) return in_its_letters(identity, sys);
+  if (!text.starts_with('/')) {
+    // Bare digits can also be the EUI or UUID of an attached disk.
+    for (const auto& name : names_in(sys + "/block"))
+      if (auto own = identity_of(sys, name); has_all_digits(text, own)) return own;
+    if (auto identity = parse_wwn(text); !identity.empty()) return in_its_letters(identity, sys);
+  }
   // Elsewhere a look at a link may hang, as on a network file system.
   const bool below_dev = files::path(text).lexically_normal().string().starts_with(dev + "/");
   if (text.find('/') != std::string::npos && !below_dev)
@@ -135,8 +121,10 @@ Result<std::string> identify(const std::string& text, const std::string& sys, co
                 fmt::format("'{}' is no path below {}", shown_device(text), dev));
   if (const std::string name = kernel_name(text, sys, dev); !name.empty())
     return identity_behind(name, text, sys);
-  if (auto identity = spelled_otherwise(files::path(text).filename()); !identity.empty()) return identity;
-  return fail(ErrorCode::not_found, fmt::format("this machine has no disk '{}'", text));
+  if (auto identity = parse_wwn(text); !identity.empty()) return identity;
+  return fail(ErrorCode::not_found,
+              fmt::format("this machine has no disk '{}'{}", text,
+                          is_wwn_suffix(text) ? ", and the whole WWN is required here" : ""));
 }
 
 std::string name_for_every_boot(const std::string& text) {

@@ -1,6 +1,7 @@
 // ProbeReport as text and as JSON.
 #include <nlohmann/json.hpp>
 
+#include "base/text/size.h"
 #include "iscsi/probe/probe.h"
 
 namespace holdfast::scsi {
@@ -8,17 +9,6 @@ namespace {
 
 const char* yes_no(bool value) {
   return value ? "yes" : "no";
-}
-
-std::string size_text(uint64_t bytes) {
-  static constexpr const char* units[] = {"bytes", "KiB", "MiB", "GiB", "TiB", "PiB"};
-  size_t unit = 0;
-  uint64_t shown = bytes;
-  while (shown >= 10240 && unit + 1 < std::size(units)) {
-    shown /= 1024;
-    ++unit;
-  }
-  return std::to_string(shown) + " " + units[unit];
 }
 
 void print_verdict(std::string& out, const char* what, const Verdict& verdict) {
@@ -48,7 +38,7 @@ std::string to_text(const ProbeReport& report) {
          (c.serial.empty() ? "" : ", serial " + c.serial) + "\n";
   for (const std::string& identity : c.identities) out += "identity: " + identity + "\n";
   if (c.is_nvme()) out += fmt::format("fabric: {}, as host {}\n", c.nvme.fabric, c.nvme.host_id);
-  out += fmt::format("size: {}, blocks of {} bytes\n", size_text(report.size_bytes), c.block_size);
+  out += fmt::format("size: {}, blocks of {} bytes\n", format_size(report.size_bytes), c.block_size);
   out += std::string("durable writes: ") +
          (c.dpofua        ? "force unit access"
           : c.write_cache ? "flush of the write cache"

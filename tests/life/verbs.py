@@ -12,7 +12,7 @@ READ_ONLY = {
     "cluster show", "cluster export", "node list", "node show", "network list", "group list", "group show", "group drill", "group templates",
     "resource list", "resource show", "resource wait", "resource-type list", "resource-type show", "alert list", "db list", "db get", "db watch",
     "db export", "db diff", "backup inspect", "checkpoint list", "checkpoint show", "checkpoint diff", "checkpoint save", "quorum status",
-    "quorum verify", "import pacemaker", "witness list"}
+    "quorum verify", "import pacemaker", "witness list", "disk list"}
 BLOCK_DEVICE = "needs a data disk, which only tests/lab has"
 WITHOUT_ACTION = {
     "cluster create": "the rig runs it for each new cluster",

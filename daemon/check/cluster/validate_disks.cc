@@ -57,7 +57,8 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
     if (!disk->error().empty()) {
       if (!is_quorum)
         add(fmt::format("Cannot access {}: {}", what, disk->error()),
-            "Map the LUN to that node on the array, then run there: iscsiadm -m node --login; iscsiadm -m "
+            "Check the resource's Device with 'holdfast disk list'. Map the LUN to that node on the array, "
+            "then run there: iscsiadm -m node --login; iscsiadm -m "
             "session --rescan. For NVMe, run: nvme connect-all");
       continue;
     }

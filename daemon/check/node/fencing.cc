@@ -33,12 +33,14 @@ void add_taken(const core::Tree& tree, const NodeConfig& config, monitor::Exerci
 
 Result<monitor::Exercise> question(const core::Tree& tree, const NodeConfig& config,
                                    const api::ExerciseRequest& wanted) {
-  if (!is_known_everywhere(wanted.disk()))
+  const bool lists =
+      wanted.part() == api::ExerciseRequest::LIST || wanted.part() == api::ExerciseRequest::LIST_CONTENTS;
+  if (!lists && !is_known_everywhere(wanted.disk()))
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Cannot test '{}': expected a disk identity or an iscsi:// URL",
                             shown_device(wanted.disk())));
   const NodeId other{wanted.other_node()};
-  if (wanted.part() != api::ExerciseRequest::LOOK &&
+  if (!lists && wanted.part() != api::ExerciseRequest::LOOK &&
       (other == config.node || !core::node_ids(tree).contains(other)))
     return fail(ErrorCode::invalid_argument,
                 "Cannot test fencing: the partner must be another node of the cluster");

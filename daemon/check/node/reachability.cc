@@ -106,7 +106,8 @@ std::vector<core::ReadinessProblem> out_of_reach(const core::Tree& tree, const s
     std::string why;
     if (type == core::physical_disk::type_name && !reach.disk(core::disk_of(tree, name)))
       why = fmt::format(
-          "the node has no path to the disk of '{}' (Run: iscsiadm -m node --login; iscsiadm -m session "
+          "the node has no path to the disk of '{}' (Check its Device with 'holdfast disk list'. To attach "
+          "the disk, run: iscsiadm -m node --login; iscsiadm -m session "
           "--rescan; multipath -ll)",
           name);
     if (type == core::ip_address::type_name && tree.get(parameters, core::ip_address::FailOnCarrierLoss))

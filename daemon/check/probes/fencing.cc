@@ -2,6 +2,7 @@
 
 #include "base/disk_identity.h"
 #include "base/time/clock.h"
+#include "check/disks/attached_disks.h"
 #include "check/probes/question.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/nvme/tcp_paths.h"
@@ -124,13 +125,37 @@ Status run(const Exercise& asked, api::Exercise* out) {
   return {};
 }
 
+// A disk of the cluster that this node lacks is listed without a device.
+disk::AttachedDisks list_attached(const Exercise& asked) {
+  disk::AttachedDisks disks = disk::attached_disks();
+  for (const auto& taken : asked.taken()) {
+    const auto found = std::find_if(disks.begin(), disks.end(),
+                                    [&](const auto& one) { return same_disk(one.identity(), taken.disk()); });
+    const bool is_attached = found != disks.end();
+    const bool uses_url = std::ranges::any_of(asked.taken(), [&](const auto& other) {
+      return other.resource() == taken.resource() && is_lun_url(other.disk());
+    });
+    if (!is_attached && (uses_url || !is_disk_identity(taken.disk()))) continue;
+    api::AttachedDisk& listed = is_attached ? *found : *disks.Add();
+    if (!is_attached) listed.set_identity(taken.disk());
+    listed.set_resource(taken.resource());
+    if (taken.resource().empty()) listed.set_quorum(true);
+  }
+  if (asked.part() == api::ExerciseRequest::LIST_CONTENTS) disk::read_unused_disks(&disks);
+  return disks;
+}
+
 }  // namespace
 
 int exercise_main(const std::string& question, const std::string& answer) {
   Exercise asked;
   if (!read_question(question, &asked)) return exit_usage;
   api::Exercise out;
-  if (const Status done = run(asked, &out); !done) out.mutable_disk()->set_error(done.error().text());
+  out.mutable_disk();  // An answer without any field would count as a crash.
+  if (asked.part() == api::ExerciseRequest::LIST || asked.part() == api::ExerciseRequest::LIST_CONTENTS)
+    *out.mutable_attached_disks() = list_attached(asked);
+  else if (const Status done = run(asked, &out); !done)
+    out.mutable_disk()->set_error(done.error().text());
   add_answer(answer, out);
   return exit_orderly;
 }

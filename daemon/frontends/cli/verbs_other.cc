@@ -1,4 +1,5 @@
 #include "frontends/cli/common/actions.h"
+#include "frontends/cli/disk/disk_list_verb.h"
 #include "frontends/cli/verbs.h"
 #include "ops/report/report.h"
 
@@ -53,14 +54,21 @@ void add_other_verbs(CLI::App* root, Registry& r) {
   v->add_flag("--force", rebuild->force,
               "Overwrite the device even if it does not belong to this cluster, or cannot be fenced");
 
-  CLI::App* disk = r.noun(root, "disk", "Probe, grow, reserve, release and dismount shared disks");
+  CLI::App* disk = r.noun(root, "disk", "List, probe, grow, reserve, release and dismount shared disks");
+  auto list = std::make_shared<DiskListOptions>();
+  v = r.verb(disk, "list", "Show each disk with its size, use, paths and contents, and the nodes that see it",
+             "  holdfast disk list\nOther commands accept the WWN or its suffix as the name of a disk.", list,
+             disk_list);
+  r.here(v);
+  v->add_flag("--local", list->local, "Show only the disks of this host");
+
   auto probe = std::make_shared<ProbeOptions>();
   v = r.verb(disk, "probe", "Check whether disks are suitable, and show their contents",
              "  holdfast disk probe /dev/disk/by-id/wwn-0x6001405…\n"
              "  holdfast disk probe iscsi://198.51.100.20:3260/iqn.2026-11.example:q/0",
              probe, disk_probe);
   r.here(v);
-  v->add_option("DEVICE", probe->devices, "/dev/… or iscsi://…")->required();
+  v->add_option("DEVICE", probe->devices, "A WWN or its suffix, /dev/… or iscsi://…")->required();
   v->add_option("--initiator", probe->initiator,
                 "Use this iSCSI initiator name. Default: the configured name");
   v->add_flag("--exercise", probe->exercise,
@@ -70,7 +78,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
   v = r.verb(disk, "release", "Remove the reservation of a disk that no resource uses any more",
              "  holdfast disk release /dev/disk/by-id/wwn-0x6001405…", release, disk_release);
   r.here(v);
-  v->add_option("DEVICE", release->device, "/dev/… or iscsi://…")->required();
+  v->add_option("DEVICE", release->device, "A WWN or its suffix, /dev/… or iscsi://…")->required();
   v->add_option("--initiator", release->initiator,
                 "Use this iSCSI initiator name. Default: the configured name");
   v->add_flag("--force", release->force,
@@ -81,7 +89,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
              "Reserve a disk again when Holdfast cannot prove that earlier writes have ended",
              "  holdfast disk reserve /dev/disk/by-id/wwn-0x6001405…", reserve, disk_reserve);
   r.here(v);
-  v->add_option("DEVICE", reserve->device, "/dev/… or iscsi://…")->required();
+  v->add_option("DEVICE", reserve->device, "A WWN or its suffix, /dev/… or iscsi://…")->required();
   v->add_option("--initiator", reserve->initiator,
                 "Use this iSCSI initiator name. Default: the configured name");
   v->add_flag("--quorum", reserve->quorum, "Reserve an empty disk for 'holdfast quorum replace'");

@@ -206,7 +206,7 @@ Status check_permission(const api::Request& request, const Asker& asker) {
   if (request.has_files()) action = "read checkpointed files";
   if (request.has_history()) action = "read the history, which may hold secrets";
   if (request.has_node_preflight()) action = "run node checks";
-  if (request.has_exercise()) action = "run a fencing test";
+  if (request.has_exercise()) action = "list disks or run a fencing test";
   if (action == nullptr || asker.administrator) return {};
   return fail(ErrorCode::permission,
               fmt::format("Permission denied: only root and members of group holdfast-admin may {}", action));

@@ -19,6 +19,7 @@ Result<std::vector<scsi::Attachment>> find_paths(const std::string& device, std:
   if (identity->empty())
     if (auto found = disk::identify(device)) *identity = *found;
   const auto found = disk::find_device(*identity);
+  if (!found && !identity->empty() && !device.starts_with('/')) return fail(found.error());
   // A disk without an identity has one path. Any other failure is reported when the disk is opened.
   const std::vector<std::string> paths = found ? found->paths : std::vector<std::string>{device};
   std::vector<scsi::Attachment> out;

@@ -1,5 +1,6 @@
 // `holdfast cluster check`: every node is asked, and the answers are compared.
 
+#include "check/cluster/disk_argument.h"
 #include "check/cluster/fencing.h"
 #include "frontends/cli/common/actions.h"
 #include "iscsi/block/disk_name.h"
@@ -8,10 +9,13 @@
 
 namespace holdfast::cli {
 
-int cluster_check(Context& c, const CheckOptions& o) {
+int cluster_check(Context& c, const CheckOptions& given) {
+  CheckOptions o = given;
+  if (const int no = expand_disk_suffix(c, DiskAccess::write, &o.disk)) return no;
   if (!o.ssh.empty()) return check_by_ssh(c, o);
   if (!o.disk.empty())
-    if (const auto known = disk::identify(o.disk); !known) return report(c, known.error(), exit_usage);
+    if (const auto known = disk::identify(o.disk); !known)
+      return report(c, with_disk_hint(known.error(), o.disk), exit_usage);
   auto client = connect(c, Whom::anybody);
   if (!client) return report_service(c, client.error());
   auto checked = check_cluster(c, *client);

@@ -4,6 +4,7 @@
 #include <ostream>
 
 #include "base/witness_name.h"
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/cluster/new_node.h"
 #include "frontends/cli/cluster/witness_verbs.h"
 #include "frontends/cli/common/actions.h"
@@ -110,17 +111,20 @@ int cluster_create(Context& context, const CreateOptions& given) {
   auto quorum = read_word(context, o.quorum);
   if (!quorum) return give_up(context, doing, quorum.error(), undo);
   o.quorum = *quorum;
+  if (const int no = expand_disk_suffix(context, DiskAccess::write, &o.quorum)) return no;
   auto c = plan(context, o);
   if (!c) return give_up(context, doing, c.error(), undo);
   QuorumContent content;
   if (auto fit = check_quorum(context, *c, o.force, &content); !fit)
-    return give_up(context, doing, fit.error(), undo);
+    return give_up(context, doing, with_disk_hint(fit.error(), c->quorum.device), undo);
   if (!content.blank && o.force) {
     std::string what = !content.foreign.empty()      ? content.foreign
                        : !content.cluster_id.empty() ? "cluster '" + content.cluster_name + "'"
                                                      : "the existing data";
     if (int no = confirm(context, fmt::format("This overwrites {} on {}", what, redact(c->quorum.device))))
       return no;
+  } else if (o.quorum != *quorum) {
+    if (const int no = confirm(context, fmt::format("This writes the quorum to {}", o.quorum))) return no;
   }
   Started started = Started::not_wanted;
   if (auto built = build(context, o, *c, content, undo, &started); !built)

@@ -4,6 +4,7 @@
 
 #include "base/disk_identity.h"
 #include "base/witness_name.h"
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "iscsi/block/disk_name.h"
 #include "model/lun/survival.h"
@@ -113,11 +114,17 @@ int change_witnesses(Context& c, const std::vector<std::string>& typed, const st
 
 }  // namespace
 
-int quorum_set(Context& c, const QuorumSetOptions& o) {
+int quorum_set(Context& c, const QuorumSetOptions& given) {
+  QuorumSetOptions o = given;
+  for (auto& device : o.devices)
+    if (const int no = expand_disk_suffix(c, DiskAccess::write, &device)) return no;
   return change_witnesses(c, o.devices, "", false);
 }
 
-int quorum_replace(Context& c, const ChangeOptions& o) {
+int quorum_replace(Context& c, const ChangeOptions& given) {
+  ChangeOptions o = given;
+  for (std::string* device : {&o.object, &o.target})
+    if (const int no = expand_disk_suffix(c, DiskAccess::write, device)) return no;
   const auto typed = read_word(c, o.target);
   if (!typed) return report(c, typed.error(), exit_usage);
   if (!o.object.empty() || is_file_witness(*typed) || typed->starts_with(witness::Token::prefix))

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/witness_name.h"
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
 #include "iscsi/block/disk_name.h"
@@ -211,16 +212,18 @@ Status seal_files(const NodeConfig& config, disk::Backup* backup) {
 
 }  // namespace
 
-int quorum_verify(Context& c, const VerifyOptions& o) {
+int quorum_verify(Context& c, const VerifyOptions& given) {
+  VerifyOptions o = given;
+  if (const int no = expand_disk_suffix(c, DiskAccess::read, &o.device)) return no;
   auto config = load_node_config(c.config_path);
   if (!config) return report(c, config.error());
   if (is_file_witness(o.device) || (!o.device.empty() && is_file_witness(config->quorum.device)))
     choose_device(o.device, &*config);
   else if (!o.device.empty())
-    config->quorum.device = o.device;
+    config->quorum.device = o.device.starts_with('/') ? o.device : disk::name_for_every_boot(o.device);
   std::vector<VerifiedWitness> witnesses;
   auto found = o.device.empty() ? verify_majority(*config, &witnesses) : verify_quorum(*config);
-  if (!found) return report(c, found.error());
+  if (!found) return report(c, with_disk_hint(found.error(), config->quorum.device));
   // What this node could restore it from.
   const auto replica = Replica::load(config->replica_path());
   const uint64_t known = replica ? replica->sequence() : 0;
@@ -251,7 +254,9 @@ int quorum_verify(Context& c, const VerifyOptions& o) {
   return found->usable ? exit_ok : exit_failed;
 }
 
-int quorum_rebuild(Context& c, const RebuildOptions& o) {
+int quorum_rebuild(Context& c, const RebuildOptions& given) {
+  RebuildOptions o = given;
+  if (const int no = expand_disk_suffix(c, DiskAccess::write, &o.device)) return no;
   if (!c.environment.is_root())
     return report(c, {ErrorCode::permission, 0, "Cannot rebuild the quorum LUN: only root can do this", ""});
   auto config = load_node_config(c.config_path);
@@ -306,7 +311,7 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
   const auto without = rebuild_quorum(*config, *backup, replica, o.force, [&](const std::string& text) {
     c.err << "holdfast: " << in_one_line(text) << "\n";
   });
-  if (!without) return report(c, without.error());
+  if (!without) return report(c, with_disk_hint(without.error(), config->quorum.device));
   if (!o.device.empty() || !config->quorum.witnesses.empty()) {
     config->quorum.witnesses.clear();
     if (auto saved = save_quorum(config->quorum, c.config_path); !saved) return report(c, saved.error());

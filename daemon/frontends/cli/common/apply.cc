@@ -3,6 +3,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
 #include "model/configuration/past.h"
@@ -42,6 +43,7 @@ Result<api::Response> validate_and_submit(Context& c, client::Client& client, co
       (valid || (valid.error().code != ErrorCode::full && valid.error().code != ErrorCode::conflict)))
     print_changes(c, changes);
   if (!valid) return valid;
+  warn_of_absent_disks(c, {changes.commands().begin(), changes.commands().end()});
   if (!valid->message().empty() && (dry_run || c.json || !c.yes))
     c.err << "holdfast: " << in_one_line(valid->message()) << "\n";
   if (!dry_run)

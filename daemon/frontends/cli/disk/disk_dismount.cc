@@ -5,10 +5,13 @@
 
 #include "base/disk_identity.h"
 #include "base/text/shell_word.h"
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "fs-hooks/dismount/above.h"
 #include "fs-hooks/dismount/dismount.h"
 #include "fs-hooks/dismount/hidden.h"
+#include "iscsi/block/disk.h"
+#include "iscsi/block/disk_name.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
@@ -96,7 +99,12 @@ Result<std::string> resource_with(Context& context, dev_t device) {
 
 }  // namespace
 
-int disk_dismount(Context& context, const DismountOptions& o) {
+int disk_dismount(Context& context, const DismountOptions& given) {
+  DismountOptions o = given;
+  if (const int no = expand_disk_suffix(context, o.explain ? DiskAccess::read : DiskAccess::write, &o.device))
+    return no;
+  if (!o.device.starts_with('/') && !is_lun_url(o.device))
+    if (const auto found = disk::find_paths(disk::identify(o.device).value_or(""))) o.device = found->node();
   auto refuse = [&](Error error) {
     error.message = fmt::format("Cannot dismount {}: {}", shown_device(o.device), error.message);
     return report(context, error);

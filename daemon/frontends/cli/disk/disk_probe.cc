@@ -4,6 +4,7 @@
 #include <ostream>
 
 #include "base/disk_identity.h"
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/probe/target_pings.h"
@@ -34,7 +35,12 @@ std::string indented(const std::string& text) {
 
 }  // namespace
 
-int disk_probe(Context& context, const ProbeOptions& o) {
+int disk_probe(Context& context, const ProbeOptions& given) {
+  ProbeOptions o = given;
+  for (auto& device : o.devices)
+    if (const int no =
+            expand_disk_suffix(context, o.exercise ? DiskAccess::write : DiskAccess::read, &device))
+      return no;
   std::string initiator = o.initiator;
   if (initiator.empty())
     if (auto config = load_node_config(context.config_path)) initiator = config->quorum.initiator_name;
@@ -64,7 +70,7 @@ int disk_probe(Context& context, const ProbeOptions& o) {
       continue;
     }
     if (found) context.out << shown << "\n" << indented(scsi::to_text(*found));
-    if (error.code != ErrorCode::ok) report(context, error);
+    if (error.code != ErrorCode::ok) report(context, with_disk_hint(error, device));
   }
   if (context.json) print_json(context.out, all);
   return result;

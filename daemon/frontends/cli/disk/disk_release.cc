@@ -7,6 +7,7 @@
 
 #include "base/disk_identity.h"
 #include "base/text/shell_word.h"
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/disk/disk_resource.h"
 #include "iscsi/block/disk.h"
@@ -54,11 +55,13 @@ Status check(Context& context, const ReleaseOptions& o, uint16_t tag, const scsi
 
 }  // namespace
 
-int disk_release(Context& context, const ReleaseOptions& o) {
+int disk_release(Context& context, const ReleaseOptions& given) {
+  ReleaseOptions o = given;
+  if (const int no = expand_disk_suffix(context, DiskAccess::write, &o.device)) return no;
   const std::string shown = shown_device(o.device);
   auto refuse = [&](Error error) {
     error.message = fmt::format("Cannot release {}: {}", shown, error.message);
-    return report(context, error);
+    return report(context, with_disk_hint(error, o.device));
   };
   auto config = load_node_config(context.config_path);
   if (config && context.socket.empty()) context.socket = config->socket_path();
@@ -84,6 +87,8 @@ int disk_release(Context& context, const ReleaseOptions& o) {
     // The target may have ended the session during the question.
     if (auto opened = (*lun)->open(release_timeout); !opened) return refuse(opened.error());
     if (auto done = scsi::clear_all(**lun, release_timeout); !done) return refuse(done.error());
+  } else if (o.device != given.device) {
+    if (const int no = confirm(context, fmt::format("This makes {} writable on this node", shown))) return no;
   }
   // A disk of the cluster is read-only where it is offline.
   const auto identity = disk::identify(o.device);

@@ -6,6 +6,7 @@
 #include <ostream>
 
 #include "base/disk_identity.h"
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/disk/disk_resource.h"
 #include "iscsi/block/disk.h"
@@ -77,11 +78,13 @@ Status reserve_for_cluster(scsi::Lun& lun, const scsi::ProbeReport& disk, Reserv
 
 }  // namespace
 
-int disk_reserve(Context& context, const ReserveOptions& o) {
+int disk_reserve(Context& context, const ReserveOptions& given) {
+  ReserveOptions o = given;
+  if (const int no = expand_disk_suffix(context, DiskAccess::write, &o.device)) return no;
   const std::string shown = shown_device(o.device);
   const auto refuse = [&](Error error) {
     error.message = fmt::format("Cannot reserve {}: {}", shown, error.message);
-    return report(context, error);
+    return report(context, with_disk_hint(error, o.device));
   };
   const auto config = load_node_config(context.config_path);
   if (!config) return refuse(config.error());

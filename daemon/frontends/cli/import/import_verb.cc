@@ -9,7 +9,9 @@
 #include "base/io/user_file.h"
 #include "base/text/saved_text.h"
 #include "base/text/shell_word.h"
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/import/host_storage.h"
+#include "iscsi/block/disk_name.h"
 #include "model/configuration/gap.h"
 #include "ops/pacemaker/cib/values.h"
 #include "ops/pacemaker/cib/xml.h"
@@ -23,10 +25,11 @@ Result<pacemaker::ImportOptions> with_supplied_disks(const PacemakerOptions& opt
   pacemaker::ImportOptions result = options.import;
   for (const auto& text : options.disks) {
     const size_t equals = text.find('=');
-    const auto disks =
-        pacemaker::split_words(equals == std::string::npos ? "" : text.substr(equals + 1), ",");
+    auto disks = pacemaker::split_words(equals == std::string::npos ? "" : text.substr(equals + 1), ",");
+    for (auto& name : disks)
+      if (!name.starts_with('/') && !is_disk_identity(name)) name = disk::identify(name).value_or(name);
     const auto is_disk = [](const std::string& name) {
-      return is_disk_identity(name) || name.starts_with("/dev/");
+      return is_disk_identity(name) || is_disk_suffix(name) || name.starts_with("/dev/");
     };
     if (disks.empty() || !std::ranges::all_of(disks, is_disk))
       return fail(ErrorCode::invalid_argument,
@@ -134,8 +137,11 @@ Status check_losses(const pacemaker::Import& result, const std::string& file) {
 }  // namespace
 
 int import_pacemaker(Context& context, const PacemakerOptions& options) {
-  const auto wanted = with_supplied_disks(options);
+  auto wanted = with_supplied_disks(options);
   if (!wanted) return report(context, wanted.error(), exit_usage);
+  for (auto& [id, disks] : wanted->disks)
+    for (auto& name : disks)
+      if (const int no = expand_disk_suffix(context, DiskAccess::read, &name)) return no;
   if (options.output == "-")
     return report(
         context,

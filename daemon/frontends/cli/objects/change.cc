@@ -3,6 +3,7 @@
 
 #include "base/text/env_file.h"
 #include "base/text/saved_text.h"
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "model/database/tree.h"
 #include "model/properties/fields.h"
@@ -132,10 +133,26 @@ int confirm_stopped_groups(Context& context, const api::Command& command) {
   return confirm(context, "This also stops the groups " + names);
 }
 
+// Expands a suffix in the Device of a physical-disk, and asks. Returns an exit code.
+int confirm_disk_suffix(Context& context, const ChangeOptions& o, api::Property* property) {
+  if (property->name() != "Device" || !is_disk_suffix(property->value())) return exit_ok;
+  const auto type =
+      !o.type.empty() ? Result<std::string>(o.type) : connect(context).and_then([&](auto client) {
+        return read_field(client, core::resource_path(o.object), core::resource::Type);
+      });
+  if (!type) return report_service(context, type.error());
+  if (*type != core::physical_disk::type_name) return exit_ok;
+  if (const int no = expand_disk_suffix(context, DiskAccess::write, property->mutable_value())) return no;
+  return confirm(context, fmt::format("Resource '{}' will reserve this disk", o.object));
+}
+
 int run(Context& context, api::Command command, const ChangeOptions& o, bool waits, const std::string& done,
         const Remark& where = {}) {
   auto properties = parse_properties(o.properties, o.unset);
   if (!properties) return report(context, properties.error(), exit_usage);
+  if (command.verb() == C::RESOURCE_CREATE || command.verb() == C::RESOURCE_SET)
+    for (auto& property : *properties)
+      if (const int no = confirm_disk_suffix(context, o, &property)) return no;
   for (const auto& given : o.from_file)
     if (auto added = add_from_file(context, given, &*properties); !added)
       return report(context, added.error(), exit_usage);
@@ -150,10 +167,11 @@ int run(Context& context, api::Command command, const ChangeOptions& o, bool wai
             std::array{C::GROUP_SET, C::GROUP_ONLINE, C::GROUP_OFFLINE, C::GROUP_MOVE, C::GROUP_RESTART,
                        C::RESOURCE_OFFLINE, C::RESOURCE_RESTART, C::NODE_PAUSE, C::NODE_STOP}))
     if (const int no = confirm_stopped_groups(context, command)) return no;
-  const int exit_code = run_command(context, std::move(command), waits, done, where);
-  if (exit_code == exit_ok)
-    for (const auto& warning : warnings) print_warning(context, warning);
-  return exit_code;
+  const int exit_code = run_command(context, command, waits, done, where);
+  if (exit_code != exit_ok) return exit_code;
+  for (const auto& warning : warnings) print_warning(context, warning);
+  warn_of_absent_disks(context, {command});
+  return exit_ok;
 }
 
 int set(Context& context, C::Verb verb, const ChangeOptions& o, const std::string& what) {

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text/shell_word.h"
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
 #include "model/properties/fields.h"
@@ -28,6 +29,20 @@ void print(std::ostream& out, const Template& one) {
   table.print(out, "  ");
 }
 
+// A suffix in the template's own text stays, and is refused like a suffix in any other file.
+int expand_typed_suffixes(Context& c, const ChangeOptions& o, core::Configuration* group) {
+  for (auto& [name, settings] : group->resources) {
+    const auto device = settings.find("Device"), type = settings.find("Type");
+    if (device == settings.end() || type == settings.end() ||
+        type->second.text() != core::physical_disk::type_name)
+      continue;
+    const auto names_device = [&](const auto& word) { return word.ends_with("=" + device->second.text()); };
+    if (std::ranges::any_of(o.properties, names_device))
+      if (const int no = expand_disk_suffix(c, DiskAccess::write, device->second.mutable_text())) return no;
+  }
+  return exit_ok;
+}
+
 }  // namespace
 
 int group_from_template(Context& c, const ChangeOptions& o) {
@@ -38,8 +53,9 @@ int group_from_template(Context& c, const ChangeOptions& o) {
                   exit_usage);
   const auto from = find_template(o.from_template);
   if (!from) return report(c, from.error(), exit_usage);
-  const auto fresh = fill_in(*from, o.object, o.properties);
+  auto fresh = fill_in(*from, o.object, o.properties);
   if (!fresh) return report(c, fresh.error(), exit_usage);
+  if (const int no = expand_typed_suffixes(c, o, &*fresh)) return no;
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   const auto plan = [&](const core::Tree& present) { return plan_additions(present, *fresh); };

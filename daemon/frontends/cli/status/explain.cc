@@ -3,6 +3,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "ops/input/time_zone.h"
 #include "ops/session/output.h"
@@ -122,6 +123,10 @@ int why_resource(Context& c, const ShowOptions& o) {
 int what_if(Context& c, const WhatIfOptions& o) {
   auto supposed = supposed_by(o, c.environment.unix_time());
   if (!supposed) return report(c, supposed.error(), exit_usage);
+  for (auto& command : *supposed->mutable_commands())
+    for (auto& property : *command.mutable_properties())
+      if (property.name() == "Device")
+        if (const int no = expand_disk_suffix(c, DiskAccess::read, property.mutable_value())) return no;
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   auto forecast = client->what_if(*supposed, service_timeout);

@@ -1,0 +1,25 @@
+// The spellings of a disk's World Wide Name (WWN). base/disk_identity.h defines an identity.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "base/error.h"
+
+namespace holdfast::disk {
+
+constexpr size_t suffix_digits_min = 6;
+
+// Returns the identity for a whole WWN as udev, multipath, lsblk or an array prints it, or an empty string.
+std::string parse_wwn(const std::string& text);
+// True if `text` has all digits of `identity`, without a prefix that names their type.
+bool has_all_digits(const std::string& text, const std::string& identity);
+// True for hexadecimal digits that are not a whole WWN.
+bool is_wwn_suffix(const std::string& text);
+// Returns the identity that a whole WWN or a suffix names. Fails with not_found, or with invalid_argument for
+// a short or ambiguous suffix.
+Result<std::string> match_disk(const std::string& text, const std::set<std::string>& identities);
+// Returns the shortest suffix that match_disk() accepts for `identity`, or an empty string.
+std::string shortest_suffix(const std::string& identity, const std::set<std::string>& identities);
+
+}  // namespace holdfast::disk
