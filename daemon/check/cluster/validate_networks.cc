@@ -59,11 +59,17 @@ void validate_link(const CheckedNode& node, const api::LinkSight& link, CheckRep
     add(fmt::format("A round trip to {} takes {} ms", there, link.round_trip_us() / 1000),
         fmt::format("Use a network with a latency of a few milliseconds. Find the delay with: tracepath {}",
                     link.node()));
-  if (link.path_mtu() != 0 && link.path_mtu() < link.mtu())
-    add(fmt::format("Packets of more than {} bytes do not reach {}, although the MTU of {} is {}",
-                    link.path_mtu(), there, link.interface(), link.mtu()),
-        fmt::format("Use one MTU on all nodes and switches. Until then, run: ip link set dev {} mtu {}",
-                    interface, link.path_mtu()));
+}
+
+void validate_packet_size(const CheckedNode& node, const api::LinkSight& link, CheckReport* report) {
+  if (link.answers() == 0 || link.path_mtu() == 0 || link.path_mtu() >= link.mtu()) return;
+  report->add(
+      node.name, "networks",
+      fmt::format(
+          "Packets of more than {} bytes do not reach {} on network '{}', although the MTU of {} is {}",
+          link.path_mtu(), link.node(), link.network(), link.interface(), link.mtu()),
+      fmt::format("Use one MTU on all nodes and switches. Until then, run: ip link set dev {} mtu {}",
+                  shell_word(link.interface()), link.path_mtu()));
 }
 
 }  // namespace
@@ -82,6 +88,9 @@ void validate_networks(const std::vector<CheckedNode>& nodes, CheckReport* repor
     for (const auto& link : node.node_preflight.links())
       if (names.contains(link.node()) && !deaf.contains(pair_of(node.name, link.node(), link.network())))
         validate_link(node, link, report);
+  // Include the nodes outside the cluster, because the loss of large packets keeps a node from joining.
+  for (const CheckedNode& node : nodes)
+    for (const auto& link : node.node_preflight.links()) validate_packet_size(node, link, report);
 }
 
 }  // namespace holdfast::ops
