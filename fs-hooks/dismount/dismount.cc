@@ -249,6 +249,7 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
     }
   }
   affected.report(said);
+  if (!names.empty() && said.find(names) != std::string::npos) names = "the listed processes";
   if (!done && done.error().code == ErrorCode::cancelled) return fail(done.error());
   if (!done && settings.detach) {
     // The shutdown discards dirty pages, including the files that programs have just saved on SIGTERM.

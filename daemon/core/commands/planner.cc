@@ -187,6 +187,11 @@ Result<NodeRecord> Planner::need_node(std::string_view name) const {
 
 Status Planner::need_group(std::string_view name) const {
   if (valid_component(name) && tree_.exists(group_path(name))) return {};
+  if (valid_component(name) && tree_.exists(resource_path(name)))
+    return refuse(ErrorCode::not_found,
+                  fmt::format("there is no group '{}', but a resource has this name", name),
+                  fmt::format("Name its group '{}', or see: holdfast resource --help",
+                              tree_.get(resource_path(name), resource::Group)));
   auto names = tree_.children("groups");
   std::vector<std::string_view> views(names.begin(), names.end());
   auto near = nearest_name(name, views);

@@ -98,12 +98,13 @@ void say_why_not_online(const ClusterContext& around, const std::string& resourc
     *because->Add() =
         fmt::format("{} is {} on '{}': {}", name, to_string(state), node_name(tree, group.owner), message);
   if (!wanted_online(tree, resource)) {
-    *because->Add() =
+    const std::string cause =
         key.find(resource::PersistentState) != nullptr
             ? fmt::format("{} was taken offline. Start it with: holdfast resource online {}", name,
                           shell_word(resource))
-            : fmt::format("the group was taken offline. Start it with: holdfast group online {}",
+            : fmt::format("the group is set to stay offline. Start it with: holdfast group online {}",
                           shell_word(key.get(resource::Group)));
+    if (!is_in(cause, *because)) *because->Add() = cause;
     return;
   }
   if (key.get(resource::Maintenance))
@@ -172,28 +173,38 @@ void fill_moves(const Tree& tree, const std::string& group, api::Explanation* ou
   }
 }
 
+// Describes a new value of a group or resource. Returns an empty string for a change of no interest.
+std::string describe_change(const Tree& tree, const std::string& name, const std::string& value) {
+  const uint32_t number = to_number<uint32_t>(value).value_or(0);
+  if (name == group::Maintenance) return number != 0 ? "entered maintenance mode" : "left maintenance mode";
+  if (value.empty() || name == resource::Message) return value;
+  if (name == resource::State) return std::string(to_string(static_cast<ResourceState>(number)));
+  if (name == group::PersistentState) return number != 0 ? "set to run" : "set to stay offline";
+  if (number == 0) return {};
+  if (name == group::Owner) return "assigned to " + node_name(tree, NodeId{number});
+  if (name == group::MoveTo) return "moving to " + node_name(tree, NodeId{number});
+  if (name == resource::FailRequest) return "an administrator simulated a failure";
+  return name == group::Failed ? "Failed" : "";
+}
+
 // Adds the recent state changes of the group and its resources.
-void fill_happened(const std::string& group, const std::vector<std::string>& resources,
+void fill_happened(const Tree& tree, const std::string& group, const std::vector<std::string>& resources,
                    const std::deque<api::Event>& remembered, api::Explanation* out) {
-  static constexpr std::string_view told[] = {
-      resource::State, resource::Message,      group::Owner,       group::MoveTo,
-      group::Failed,   group::PersistentState, group::Maintenance, resource::FailRequest};
   std::vector<api::Happening> found;
   for (auto e = remembered.rbegin(); e != remembered.rend() && found.size() < happened_max; ++e) {
     if (e->kind() != "VALUE") continue;
     const std::string& object = e->object();
     const size_t colon = object.rfind(':');
     const std::string key = object.substr(0, colon), name = object.substr(colon + 1);
-    if (!is_in(name, told)) continue;
+    const std::string change = describe_change(tree, name, e->new_value());
+    if (change.empty() || e->old_value() == e->new_value()) continue;
     const bool ours =
         key == group_path(group) || std::any_of(resources.begin(), resources.end(),
                                                 [&](const auto& r) { return key == resource_path(r); });
-    if (!ours || (name == resource::Message && e->new_value().empty())) continue;
+    if (!ours) continue;
     api::Happening h;
     h.set_wall_time_ms(e->wall_time_ms());
-    std::string value = e->new_value().empty() ? "-" : e->new_value();
-    if (name == resource::State) value = to_string(static_cast<ResourceState>(atoi(value.c_str())));
-    h.set_text(key.substr(key.find('/') + 1) + ": " + name + " " + value);
+    h.set_text(key.substr(key.find('/') + 1) + ": " + change);
     h.set_cause(e->cause());
     found.push_back(std::move(h));
   }
@@ -253,7 +264,8 @@ Result<api::Explanation> explain(const ClusterContext& around, const api::WhyReq
   explain_decision(now, group, &out);
   fill_nodes(now, group, &out);
   fill_moves(tree, group, &out);
-  fill_happened(group, resource.empty() ? resources : std::vector<std::string>{resource}, remembered, &out);
+  fill_happened(tree, group, resource.empty() ? resources : std::vector<std::string>{resource}, remembered,
+                &out);
   return out;
 }
 

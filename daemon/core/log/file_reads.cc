@@ -27,14 +27,17 @@ Task<void> read_chunk(std::shared_ptr<FileRead> read) {
   op.offset_bytes = place.offset_bytes + read->data.size();
   op.size_bytes = std::min(log_read_bytes_max, round_up_block(place.size_bytes) - read->data.size());
   const auto result = co_await read->queue->run(std::move(op));
-  if (!result.ok()) co_return read->done(fail(ErrorCode::io, result.message));
+  if (!result.ok())
+    co_return read->done(
+        fail(ErrorCode::io, result.message, 0, "Check the paths with: holdfast quorum status"));
   read->data += result.data;
   if (read->data.size() < place.size_bytes) co_return queue_chunk(read);
   read->data.resize(place.size_bytes);
   if (crc32c(read->data.data(), read->data.size()) == read->file.crc)
     read->done(std::move(read->data));
   else
-    read->done(fail(ErrorCode::corrupt, "the files fail their checksum"));
+    read->done(fail(ErrorCode::corrupt, "the files fail their checksum", 0,
+                    "Find the damage with: holdfast quorum verify"));
 }
 
 void queue_chunk(const std::shared_ptr<FileRead>& read) {
@@ -57,9 +60,11 @@ void read_stored_file(WitnessPool& pool, StoredFile file, OnFileRead done) {
   const auto on_failure = [race, &pool] {
     if (--race->running > 0 || !race->done) return;
     if (pool.majority([&](const Witness& witness) { return race->lacking.contains(witness.id); }))
-      race->done(fail(ErrorCode::corrupt, "the files fail their checksum on a majority of the witnesses"));
+      race->done(fail(ErrorCode::corrupt, "the files fail their checksum on a majority of the witnesses", 0,
+                      "Find the damage with: holdfast quorum verify"));
     else
-      race->done(fail(ErrorCode::io, "no reachable witness has the files"));
+      race->done(fail(ErrorCode::io, "no reachable witness has the files", 0,
+                      "Check the witnesses with: holdfast quorum status"));
   };
   for (Witness& witness : pool.slots()) {
     if (!witness.is_used || !witness.queue.open) continue;

@@ -295,7 +295,8 @@ Task<void> LogManager::write_job(uint64_t life) {
     auto record = encode_record(cursor_, ring_bytes_, epoch_, batch);
     Status status;
     if (record.next.position_bytes - tail_bytes_ > ring_bytes_) {
-      status = fail(ErrorCode::full, "the log on the quorum LUN is full and no checkpoint could be taken");
+      status = fail(ErrorCode::full, "the log on the quorum LUN is full and no checkpoint could be taken", 0,
+                    "Check the LUN with: holdfast quorum verify");
     } else if (!may_write_()) {
       status = not_ours();
     } else {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text/nearest.h"
+#include "base/text/shell_word.h"
 #include "base/version.h"
 #include "build_config.h"
 #include "frontends/cli/complete.h"
@@ -127,10 +128,12 @@ int run_cli(std::vector<std::string> arguments, Context& context) {
     // Of a value that does not suit its option the error itself says more.
     const bool of_value = error.get_name() == "ValidationError" || error.get_name() == "ConversionError";
     const std::string what = of_value ? "" : unknown_verb(&app, words);
-    return report(
-        context,
-        {ErrorCode::invalid_argument, 0, what.empty() ? error.what() : what, "Add --help to see the usage"},
-        exit_usage);
+    const bool lacks_kind = !what.empty() && words.size() >= 2 && words[words.size() - 2] == "why";
+    return report(context,
+                  {ErrorCode::invalid_argument, 0, what.empty() ? error.what() : what,
+                   lacks_kind ? "For a group, run: holdfast why group " + shell_word(words.back())
+                              : "Add --help to see the usage"},
+                  exit_usage);
   }
   if (context.json)
     for (std::ostream* stream : {&context.out, &context.err}) keep_exact(*stream);

@@ -122,7 +122,8 @@ void add_other_verbs(CLI::App* root, Registry& r) {
       follow, events);
   v->add_flag("-f,--follow", follow->follow, "Keep printing new events");
   v->add_flag("--no-history", follow->no_history, "Show only new events");
-  v->add_flag("--all", follow->all, "Include internal events such as database changes, as --json does");
+  v->add_flag("--verbose,--all", follow->all,
+              "Show all raw events, with epochs and database changes, as --json does");
   one_each_time(v->add_option("--kind", follow->only, "Show only events of this kind"));
   v->add_flag("--kinds", follow->kinds, "List the kinds of events instead");
 
@@ -138,6 +139,8 @@ void add_other_verbs(CLI::App* root, Registry& r) {
   v = r.verb(why, "resource", "Explain why a resource is not online, and show its recent history",
              "  holdfast why resource web-app", resource, why_resource);
   v->add_option("NAME", resource->object, "Name of the resource")->required();
+  for (auto* verb : {why->get_subcommand("group"), v})
+    verb->add_flag("--verbose", r.context.verbose, "Also show the database updates and the last placement");
 
   auto past = std::make_shared<PostmortemOptions>();
   v = r.verb(
@@ -147,6 +150,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
       past, postmortem);
   r.here(v);  // it reads the journal
   v->add_option("ID", past->id, "A failover id from --list, or a group");
+  v->add_flag("--verbose", r.context.verbose, "Also show the raw events of all nodes");
   v->add_flag("--list", past->list, "List all known failovers");
   v->add_option("--days", past->days, "Search this many days back")
       ->capture_default_str()

@@ -1,5 +1,6 @@
 #include "ops/history/postmortem.h"
 #include "model/state/nodes.h"
+#include "ops/history/plain_events.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -65,7 +66,9 @@ class Story {
     else
       out_.counted_from = event.kind == "REGROUP" ? "when " + event.node + " noticed"
                                                   : fmt::format("the failure of {}", event.object);
-    out_.first_cause = event.node + ": " + event.object + " " + event.value + ": " + event.cause;
+    out_.first_cause = event.kind == "REGROUP"
+                           ? fmt::format("{} (noticed by {})", plain_cause(event.cause), event.node)
+                           : fmt::format("{} failed on {}: {}", event.object, event.node, event.cause);
   }
 
   void find_beginning(int64_t placed) {
@@ -107,7 +110,7 @@ class Story {
       for (size_t k = i; k <= owner_; ++k) {
         const Noted& event = events_[k];
         if (event.kind != end.kind || (*end.value && event.value != end.value)) continue;
-        add(end.name, at, event.time_us, event.node + ": " + event.value + ", " + event.cause);
+        add(end.name, at, event.time_us, event.node + ": " + plain_cause(event.cause));
         at = event.time_us;
         i = k;
         break;

@@ -8,6 +8,7 @@
 
 #include "base/io/read_file.h"
 #include "base/io/user_file.h"
+#include "base/text/nearest.h"
 #include "base/text/saved_text.h"
 #include "base/text/shell_word.h"
 #include "build_config.h"
@@ -61,12 +62,14 @@ Result<Template::Parameter> parameter_of(const std::string& file, const std::str
   const auto* table = node.as_table();
   const auto* help = table == nullptr ? nullptr : table->get_as<std::string>("help");
   const auto* standard = table == nullptr ? nullptr : table->get_as<std::string>("default");
-  if (help == nullptr || standard == nullptr)
+  const auto* choices_in = table == nullptr ? nullptr : table->get_as<std::string>("choices_in");
+  if (help == nullptr || (standard == nullptr && choices_in == nullptr))
     return fail(error_at(
         file, node.source().begin.line,
         fmt::format("parameter '{}' must be a string or {{ help = \"…\", default = \"…\" }}, found {}", name,
                     toml_spelling(node))));
-  return Template::Parameter{name, help->get(), standard->get()};
+  return Template::Parameter{name, help->get(), (*table)["default"].value<std::string>(),
+                             choices_in == nullptr ? "" : choices_in->get()};
 }
 
 using Values = std::map<std::string, std::string>;
@@ -98,11 +101,16 @@ Result<std::string> replace(const std::string& text, const Values& values, bool 
   return out;
 }
 
-Error not_given(const Template& from, const Template::Parameter& parameter) {
+Error not_given(const Template& from, const Template::Parameter& parameter, const Values& given) {
+  std::string advice = fmt::format("Add {}=VALUE", parameter.name);
+  for (const auto& [name, value] : given)
+    if (std::ranges::count(from.parameters, name, &Template::Parameter::name) == 0 &&
+        !nearest_word(name, {parameter.name}).empty())
+      advice = fmt::format("Replace '{}' with '{}'", name, parameter.name);
   return {ErrorCode::invalid_argument, 0,
           fmt::format("Cannot create the group: template '{}' needs {} ({})", from.name, parameter.name,
                       parameter.help),
-          fmt::format("Add {}=VALUE. List all parameters with: holdfast group templates {}", parameter.name,
+          fmt::format("{}. List all parameters with: holdfast group templates {}", advice,
                       shell_word(from.name))};
 }
 
@@ -188,7 +196,7 @@ Result<core::Configuration> fill_in(const Template& from, const std::string& gro
   Values values = {{"group", group}};
   for (const auto& parameter : from.parameters) {
     auto typed = rest.extract(parameter.name);
-    if (!typed && !parameter.standard) return fail(not_given(from, parameter));
+    if (!typed && !parameter.standard) return fail(not_given(from, parameter, rest));
     if (typed)
       values[parameter.name] = typed.mapped();
     else if (parameter.standard->find('{') == std::string::npos)

@@ -14,6 +14,7 @@ struct Template {
   struct Parameter {
     std::string name, help;
     std::optional<std::string> standard;  // Absent if the parameter is required.
+    std::string choices_in = {};          // A directory whose entries are the expected values.
   };
   std::string name, file;
   std::string about;  // The comment at the top of the file.

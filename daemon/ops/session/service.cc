@@ -8,12 +8,20 @@
 #include "proto/published.h"
 
 namespace holdfast::ops {
+namespace {
+
+std::string next_step_of(const Error& error) {
+  if (!error.hint.empty()) return error.hint;
+  if (error.code == ErrorCode::no_quorum) return "Check the quorum with: holdfast quorum status";
+  if (error.code == ErrorCode::internal)
+    return "If this happens again, collect the data for a bug report with: holdfast report";
+  return {};
+}
+
+}  // namespace
 
 int report(Context& context, const Error& error, int exit_code) {
-  const std::string hint =
-      error.hint.empty() && error.code == ErrorCode::internal
-          ? "If this happens again, collect the data for a bug report with: holdfast report"
-          : error.hint;
+  const std::string hint = next_step_of(error);
   if (context.json) {
     keep_exact(context.err);
     print_json(context.err, Json{{"error", std::string(to_string(error.code))},

@@ -255,28 +255,6 @@ void print_resource(std::ostream& out, const api::ResourceStatus& r) {
   print_properties(out, r.properties());
 }
 
-void print_explanation(std::ostream& out, const api::Explanation& e) {
-  out << (e.resource().empty() ? "Group '" + e.group() : "Resource '" + e.resource()) << "' is " << e.state()
-      << (e.owner().empty() ? "" : " on " + e.owner()) << "\n";
-  if (!e.reason().empty()) out << "  " << in_one_line(e.reason()) << "\n";
-  if (!e.because().empty()) out << (e.state() == "Unknown" ? "Unknown" : "Not online") << ", because\n";
-  for (const auto& sentence : e.because()) out << "  " << in_one_line(sentence) << "\n";
-  out << fmt::format("If group '{}' had to be placed now\n", e.group());
-  Table nodes({"NODE", "", "WHY"});
-  for (const auto& n : e.nodes()) nodes.row({n.node(), n.can() ? "can" : "cannot", n.why()});
-  nodes.print(out, "  ");
-  const auto tell = [&](const char* head, const auto& items) {
-    if (!items.empty()) out << head << "\n";
-    for (const auto& h : items)
-      out << "  " << wall_time(h.wall_time_ms()) << "  " << in_one_line(h.text())
-          << (h.cause().empty() ? "" : "  (" + in_one_line(h.cause()) + ")") << "\n";
-  };
-  tell("Owners", e.moves());
-  tell("Recent events", e.happened());
-  if (!e.answer().empty())
-    out << fmt::format("The last placement, recomputed\n  {}\n", in_one_line(e.answer()));
-}
-
 void print_forecast(std::ostream& out, const api::Forecast& f) {
   Table moves({"GROUP", "FROM", "TO", "WHY"});
   for (const auto& m : f.moves())

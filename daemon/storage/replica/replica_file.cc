@@ -10,6 +10,8 @@
 namespace holdfast {
 namespace {
 
+constexpr char replica_disk_hint[] = "Check the local disk with: df -h /var/lib/holdfast; journalctl -k";
+
 // History of the configuration, and of what applications keep.
 enum Kind : int { configuration = 0, applications = 1, gaps = 2 };
 constexpr size_t history_bytes_max[] = {32 << 20, 8 << 20, 1 << 20};
@@ -62,7 +64,8 @@ ReplicaFile::~ReplicaFile() {
 tl::unexpected<Error> ReplicaFile::failed() const {
   return fail(
       is_the_file(sqlite3_extended_errcode(handle_)) ? ErrorCode::corrupt : ErrorCode::io,
-      fmt::format("Cannot access the local replica of the cluster database: {}", sqlite3_errmsg(handle_)));
+      fmt::format("Cannot access the local replica of the cluster database: {}", sqlite3_errmsg(handle_)), 0,
+      replica_disk_hint);
 }
 
 Status ReplicaFile::run(const char* sql) {
@@ -83,8 +86,10 @@ Status ReplicaFile::step_once(sqlite3_stmt* statement) {
 
 Status ReplicaFile::open(const std::string& path) {
   if (sqlite3_open(path.c_str(), &handle_) != SQLITE_OK)
-    return fail(ErrorCode::io, fmt::format("Cannot open the local replica of the cluster database, {}: {}",
-                                           path, sqlite3_errmsg(handle_)));
+    return fail(ErrorCode::io,
+                fmt::format("Cannot open the local replica of the cluster database, {}: {}", path,
+                            sqlite3_errmsg(handle_)),
+                0, replica_disk_hint);
   sqlite3_busy_timeout(handle_, 2000);
   RETURN_IF_ERROR(run("PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL;"));
   return run(

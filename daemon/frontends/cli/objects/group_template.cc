@@ -2,6 +2,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "base/io/read_file.h"
 #include "base/text/shell_word.h"
 #include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
@@ -43,6 +44,17 @@ int expand_typed_suffixes(Context& c, const ChangeOptions& o, core::Configuratio
   return exit_ok;
 }
 
+void warn_of_unknown_choices(Context& c, const Template& from, const ChangeOptions& o) {
+  for (const auto& parameter : from.parameters) {
+    const auto choices = names_in(parameter.choices_in);
+    for (const auto& word : o.properties)
+      if (!choices.empty() && word.starts_with(parameter.name + "=") &&
+          !is_in(word.substr(parameter.name.size() + 1), choices))
+        print_warning(c, fmt::format("{} is not installed on this node: {} has only {}", word,
+                                     parameter.choices_in, join(choices)));
+  }
+}
+
 }  // namespace
 
 int group_from_template(Context& c, const ChangeOptions& o) {
@@ -56,6 +68,7 @@ int group_from_template(Context& c, const ChangeOptions& o) {
   auto fresh = fill_in(*from, o.object, o.properties);
   if (!fresh) return report(c, fresh.error(), exit_usage);
   if (const int no = expand_typed_suffixes(c, o, &*fresh)) return no;
+  warn_of_unknown_choices(c, *from, o);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   const auto plan = [&](const core::Tree& present) { return plan_additions(present, *fresh); };

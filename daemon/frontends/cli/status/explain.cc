@@ -5,6 +5,7 @@
 
 #include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
+#include "frontends/cli/status/why_text.h"
 #include "ops/input/time_zone.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
@@ -103,7 +104,10 @@ int why(Context& c, const api::WhyRequest& about) {
   if (!client) return report_service(c, client.error());
   auto explanation = client->why(about, service_timeout);
   if (!explanation) return report_service(c, explanation.error());
-  c.json ? print_json(c.out, client::to_json(*explanation)) : print_explanation(c.out, *explanation);
+  const auto status = c.json ? api::Status() : client->overview(service_timeout);
+  if (!status) return report_service(c, status.error());
+  c.json ? print_json(c.out, client::to_json(*explanation))
+         : print_why(c.out, *explanation, *status, c.verbose);
   return exit_ok;
 }
 

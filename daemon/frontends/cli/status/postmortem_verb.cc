@@ -25,7 +25,7 @@ std::string outage_text(const Failover& f) {
   return "unknown: no present resource of the group has events on " + f.to;
 }
 
-void print(std::ostream& out, const Failover& f) {
+void print(std::ostream& out, const Failover& f, bool verbose) {
   out << fmt::format("Group '{}' moved from {} to {}, {}\nFirst cause:  {}\nOnline after: {}\n\n", f.group,
                      f.from, f.to, wall_time(static_cast<uint64_t>(f.begun_us / 1000)), f.first_cause,
                      outage_text(f));
@@ -33,6 +33,7 @@ void print(std::ostream& out, const Failover& f) {
   for (const auto& s : f.steps)
     steps.row({after(f.begun_us, s.begun_us), after(s.begun_us, s.ended_us).substr(1), s.name, s.text});
   steps.print(out);
+  if (!verbose) return;
   out << "\nAll nodes:\n";
   for (const auto& e : f.timeline)
     out << "  " << after(f.begun_us, e.time_us) << " " << e.node << " " << e.kind << " " << e.object << ": "
@@ -69,7 +70,7 @@ int postmortem(Context& c, const PostmortemOptions& o) {
     c.json ? print_json(c.out, summary_json(*found)) : table.print(c.out);
     return exit_ok;
   }
-  c.json ? print_json(c.out, to_json(found->back())) : print(c.out, found->back());
+  c.json ? print_json(c.out, to_json(found->back())) : print(c.out, found->back(), c.verbose);
   return exit_ok;
 }
 

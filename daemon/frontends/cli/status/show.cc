@@ -4,8 +4,10 @@
 #include "base/version.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/status/status_text.h"
+#include "model/health/health.h"
 #include "ops/history/event_kinds.h"
 #include "ops/history/events.h"
+#include "ops/history/plain_events.h"
 #include "ops/session/output.h"
 #include "ops/session/progress.h"
 #include "ops/session/service.h"
@@ -166,11 +168,23 @@ int events(Context& c, const EventsOptions& o) {
   if (!selection) return report(c, selection.error(), exit_usage);
   auto client = connect(c, Whom::anybody);
   if (!client) return report_service(c, client.error());
+  // In a pipe, each line is an event.
+  if (!c.json && line_limit(c.out) != 0)
+    if (const auto status = client->overview(service_timeout))
+      c.out << in_one_line(core::assess_health(*status).summary)
+            << "\nFor changes of the configuration, run: holdfast log\n\n";
+  PlainEvents plain([&](uint32_t id) {
+    const auto status =
+        connect(c, Whom::anybody).and_then([](auto other) { return other.overview(service_timeout); });
+    return status && !status->nodes().empty() ? node_name(*status, id) : std::to_string(id);
+  });
   const Status read = read_events(*client, *selection, o.follow, [&](const api::Event& event) {
     if (c.json)
       c.out << json_line(event);
-    else if (o.all || !o.only.empty() || !is_internal_event(event.kind()) || event.dropped() != 0)
+    else if (o.all)
       print_event(c.out, event);
+    else if (!o.only.empty() || !is_internal_event(event.kind()) || event.dropped() != 0)
+      if (const auto shown = plain.rewrite(event)) print_event(c.out, *shown);
     return c.out.flush().good();
   });
   return read ? exit_ok : report_service(c, read.error());

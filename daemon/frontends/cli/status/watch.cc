@@ -11,6 +11,7 @@
 #include "base/time/clock.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/status/watch_view.h"
+#include "frontends/cli/status/why_text.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
@@ -189,7 +190,7 @@ class Watch {
     const auto explanation = client_.why(about, service_timeout);
     std::ostringstream text;
     if (explanation)
-      print_explanation(text, *explanation);
+      print_why(text, *explanation, view_.status(), false);
     else
       text << explanation.error().text();
     Terminal::page(text.str(), "arrows: scroll   any other key: back");

@@ -52,7 +52,7 @@ struct CliRun {
   int operator()(std::vector<std::string> arguments) {
     out.str("");
     err.str("");
-    context.json = context.yes = false;
+    context.json = context.yes = context.verbose = false;
     context.wait_seconds = 60;
     context.socket = folder + "/no-service";
     context.node.clear();

@@ -1,0 +1,73 @@
+#include "frontends/cli/status/why_text.h"
+
+#include <algorithm>
+#include <ostream>
+
+#include "base/error.h"
+#include "model/health/health.h"
+#include "ops/session/output.h"
+
+namespace holdfast::cli {
+namespace {
+
+std::string why_summary(const api::Explanation& why, const api::Status& status) {
+  const std::string state = why.state() + (why.owner().empty() ? "" : " on " + why.owner());
+  if (!why.resource().empty()) return fmt::format("Resource '{}' is {}\n", why.resource(), state);
+  const auto services = core::assess_health(status).services;
+  const auto health = std::ranges::find(services, why.group(), &core::ServiceHealth::name);
+  if (health == services.end()) return fmt::format("Group '{}' is {}\n", why.group(), state);
+  return fmt::format("Group '{}' is {}\n{}State: {}\n", why.group(),
+                     in_one_line(with_reason(core::words_of(health->state), health->cause)),
+                     health->next.empty() ? "" : "  next: " + in_one_line(health->next) + "\n", state);
+}
+
+// Returns the sentences of `text` that `shown` lacks.
+std::string new_sentences(std::string_view text, const std::string& shown) {
+  std::string rest;
+  while (!text.empty()) {
+    const std::string_view sentence = text.substr(0, text.find(". "));
+    if (shown.find(sentence) == std::string::npos) append_item(rest, ". ", sentence);
+    text.remove_prefix(std::min(text.size(), sentence.size() + 2));
+  }
+  return rest;
+}
+
+// Placement uses an unready node as a last resort, but the drill fails on it.
+bool is_node_ready(const api::Status& status, const std::string& name, const std::string& group_name) {
+  const auto node = std::ranges::find(status.nodes(), name, &api::NodeStatus::name);
+  const auto group = std::ranges::find(status.groups(), group_name, &api::GroupStatus::name);
+  if (node == status.nodes().end() || group == status.groups().end()) return true;
+  return std::ranges::none_of(node->readiness_problems(), [&](const auto& problem) {
+    return problem.resource().empty() || is_in(problem.resource(), group->resources());
+  });
+}
+
+}  // namespace
+
+void print_why(std::ostream& out, const api::Explanation& why, const api::Status& status, bool verbose) {
+  std::string text = why_summary(why, status);
+  const auto add_once = [&](const std::string& cause) {
+    if (const auto rest = new_sentences(in_one_line(cause), text); !rest.empty()) text += "  " + rest + "\n";
+  };
+  for (const auto& sentence : why.because()) add_once(sentence);
+  // The reason for a move appears below, with its time.
+  if (why.moves().empty() || why.moves().rbegin()->cause() != why.reason()) add_once(why.reason());
+  out << text << fmt::format("If group '{}' had to be placed now\n", why.group());
+  ops::Table nodes({"NODE", "READY", "REASON"});
+  for (const auto& node : why.nodes())
+    nodes.row({node.node(), node.can() && is_node_ready(status, node.node(), why.group()) ? "yes" : "no",
+               node.why()});
+  nodes.print(out, "  ");
+  const auto print_history = [&](const char* heading, const auto& entries, bool with_causes) {
+    if (!entries.empty()) out << heading << "\n";
+    for (const auto& entry : entries)
+      out << "  " << ops::wall_time(entry.wall_time_ms()) << "  " << in_one_line(entry.text())
+          << (with_causes && !entry.cause().empty() ? "  (" + in_one_line(entry.cause()) + ")" : "") << "\n";
+  };
+  print_history("Owners", why.moves(), true);
+  print_history("Recent events", why.happened(), verbose);
+  if (verbose && !why.answer().empty())
+    out << "The last placement, recomputed\n  " << in_one_line(why.answer()) << "\n";
+}
+
+}  // namespace holdfast::cli
