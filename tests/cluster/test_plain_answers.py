@@ -28,6 +28,10 @@ def test_typos_are_named(tmp_path):
         assert not re.search(r"Owner \d|PersistentState", why), why
         assert "holdfast why group db" in node.cli("why", "db", check=False).stderr
         assert "its group 'db'" in node.cli("group", "online", "db-disk", check=False).stderr
+        node.cli("resource", "online", "db-disk", check=False)
+        wait_for("the failure", lambda: node.json("why", "group", "db")["state"] == "Failed")
+        why = node.cli("why", "group", "db").stdout
+        assert why.count("Check the WWN") == 1 and re.search(r"n1 +no ", why), why
 
 
 def test_epochs_need_verbose_and_a_failure_appears_once():

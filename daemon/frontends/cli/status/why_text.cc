@@ -1,9 +1,10 @@
 #include "frontends/cli/status/why_text.h"
 
 #include <algorithm>
-#include <ostream>
+#include <sstream>
 
 #include "base/error.h"
+#include "model/codes/released_text.h"
 #include "model/health/health.h"
 #include "ops/session/output.h"
 
@@ -37,9 +38,19 @@ bool is_node_ready(const api::Status& status, const std::string& name, const std
   const auto node = std::ranges::find(status.nodes(), name, &api::NodeStatus::name);
   const auto group = std::ranges::find(status.groups(), group_name, &api::GroupStatus::name);
   if (node == status.nodes().end() || group == status.groups().end()) return true;
+  if (group->owner() == name && group->state_text() == "Failed") return false;
   return std::ranges::none_of(node->readiness_problems(), [&](const auto& problem) {
     return problem.resource().empty() || is_in(problem.resource(), group->resources());
   });
+}
+
+// The message of a failed resource is quoted in several places, but its hint is needed only once.
+std::string without_repeated_hints(std::string text, const api::Status& status) {
+  for (const auto& resource : status.resources()) {
+    const std::string hint = " (" + in_one_line(core::split_hint(resource.message()).second) + ")";
+    while (text.rfind(hint) != text.find(hint)) text.erase(text.rfind(hint), hint.size());
+  }
+  return text;
 }
 
 }  // namespace
@@ -52,22 +63,25 @@ void print_why(std::ostream& out, const api::Explanation& why, const api::Status
   for (const auto& sentence : why.because()) add_once(sentence);
   // The reason for a move appears below, with its time.
   if (why.moves().empty() || why.moves().rbegin()->cause() != why.reason()) add_once(why.reason());
-  out << text << fmt::format("If group '{}' had to be placed now\n", why.group());
+  std::ostringstream page;
+  ops::set_line_limit(page, ops::line_limit(out));
+  page << text << fmt::format("If group '{}' had to be placed now\n", why.group());
   ops::Table nodes({"NODE", "READY", "REASON"});
   for (const auto& node : why.nodes())
     nodes.row({node.node(), node.can() && is_node_ready(status, node.node(), why.group()) ? "yes" : "no",
                node.why()});
-  nodes.print(out, "  ");
+  nodes.print(page, "  ");
   const auto print_history = [&](const char* heading, const auto& entries, bool with_causes) {
-    if (!entries.empty()) out << heading << "\n";
+    if (!entries.empty()) page << heading << "\n";
     for (const auto& entry : entries)
-      out << "  " << ops::wall_time(entry.wall_time_ms()) << "  " << in_one_line(entry.text())
-          << (with_causes && !entry.cause().empty() ? "  (" + in_one_line(entry.cause()) + ")" : "") << "\n";
+      page << "  " << ops::wall_time(entry.wall_time_ms()) << "  " << in_one_line(entry.text())
+           << (with_causes && !entry.cause().empty() ? "  (" + in_one_line(entry.cause()) + ")" : "") << "\n";
   };
   print_history("Owners", why.moves(), true);
   print_history("Recent events", why.happened(), verbose);
   if (verbose && !why.answer().empty())
-    out << "The last placement, recomputed\n  " << in_one_line(why.answer()) << "\n";
+    page << "The last placement, recomputed\n  " << in_one_line(why.answer()) << "\n";
+  out << without_repeated_hints(page.str(), status);
 }
 
 }  // namespace holdfast::cli
