@@ -1,4 +1,5 @@
 #include "frontends/cli/common/actions.h"
+#include "frontends/cli/disk/disk_list_verb.h"
 #include "frontends/cli/verbs.h"
 #include "ops/report/report.h"
 
@@ -53,14 +54,21 @@ void add_other_verbs(CLI::App* root, Registry& r) {
   v->add_flag("--force", rebuild->force,
               "Overwrite the device even if it does not belong to this cluster, or cannot be fenced");
 
-  CLI::App* disk = r.noun(root, "disk", "Probe, grow, reserve, release and dismount shared disks");
+  CLI::App* disk = r.noun(root, "disk", "List, probe, grow, reserve, release and dismount shared disks");
+  auto list = std::make_shared<DiskListOptions>();
+  v = r.verb(disk, "list", "Show each disk with its size, use, paths and contents, and the nodes that see it",
+             "  holdfast disk list\nOther commands accept the WWN or its suffix as the name of a disk.", list,
+             disk_list);
+  r.here(v);
+  v->add_flag("--local", list->local, "Show only the disks of this host");
+
   auto probe = std::make_shared<ProbeOptions>();
   v = r.verb(disk, "probe", "Check whether disks are suitable, and show their contents",
              "  holdfast disk probe /dev/disk/by-id/wwn-0x6001405…\n"
              "  holdfast disk probe iscsi://198.51.100.20:3260/iqn.2026-11.example:q/0",
              probe, disk_probe);
   r.here(v);
-  v->add_option("DEVICE", probe->devices, "/dev/… or iscsi://…")->required();
+  v->add_option("DEVICE", probe->devices, "A WWN or its suffix, /dev/… or iscsi://…")->required();
   v->add_option("--initiator", probe->initiator,
                 "Use this iSCSI initiator name. Default: the configured name");
   v->add_flag("--exercise", probe->exercise,
@@ -70,7 +78,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
   v = r.verb(disk, "release", "Remove the reservation of a disk that no resource uses any more",
              "  holdfast disk release /dev/disk/by-id/wwn-0x6001405…", release, disk_release);
   r.here(v);
-  v->add_option("DEVICE", release->device, "/dev/… or iscsi://…")->required();
+  v->add_option("DEVICE", release->device, "A WWN or its suffix, /dev/… or iscsi://…")->required();
   v->add_option("--initiator", release->initiator,
                 "Use this iSCSI initiator name. Default: the configured name");
   v->add_flag("--force", release->force,
@@ -81,7 +89,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
              "Reserve a disk again when Holdfast cannot prove that earlier writes have ended",
              "  holdfast disk reserve /dev/disk/by-id/wwn-0x6001405…", reserve, disk_reserve);
   r.here(v);
-  v->add_option("DEVICE", reserve->device, "/dev/… or iscsi://…")->required();
+  v->add_option("DEVICE", reserve->device, "A WWN or its suffix, /dev/… or iscsi://…")->required();
   v->add_option("--initiator", reserve->initiator,
                 "Use this iSCSI initiator name. Default: the configured name");
   v->add_flag("--quorum", reserve->quorum, "Reserve an empty disk for 'holdfast quorum replace'");
@@ -114,7 +122,8 @@ void add_other_verbs(CLI::App* root, Registry& r) {
       follow, events);
   v->add_flag("-f,--follow", follow->follow, "Keep printing new events");
   v->add_flag("--no-history", follow->no_history, "Show only new events");
-  v->add_flag("--all", follow->all, "Include internal events such as database changes, as --json does");
+  v->add_flag("--verbose,--all", follow->all,
+              "Show all raw events, with epochs and database changes, as --json does");
   one_each_time(v->add_option("--kind", follow->only, "Show only events of this kind"));
   v->add_flag("--kinds", follow->kinds, "List the kinds of events instead");
 
@@ -130,6 +139,8 @@ void add_other_verbs(CLI::App* root, Registry& r) {
   v = r.verb(why, "resource", "Explain why a resource is not online, and show its recent history",
              "  holdfast why resource web-app", resource, why_resource);
   v->add_option("NAME", resource->object, "Name of the resource")->required();
+  for (auto* verb : {why->get_subcommand("group"), v})
+    verb->add_flag("--verbose", r.context.verbose, "Also show the database updates and the last placement");
 
   auto past = std::make_shared<PostmortemOptions>();
   v = r.verb(
@@ -139,6 +150,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
       past, postmortem);
   r.here(v);  // it reads the journal
   v->add_option("ID", past->id, "A failover id from --list, or a group");
+  v->add_flag("--verbose", r.context.verbose, "Also show the raw events of all nodes");
   v->add_flag("--list", past->list, "List all known failovers");
   v->add_option("--days", past->days, "Search this many days back")
       ->capture_default_str()

@@ -3,7 +3,9 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
+#include "frontends/cli/status/why_text.h"
 #include "ops/input/time_zone.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
@@ -102,7 +104,10 @@ int why(Context& c, const api::WhyRequest& about) {
   if (!client) return report_service(c, client.error());
   auto explanation = client->why(about, service_timeout);
   if (!explanation) return report_service(c, explanation.error());
-  c.json ? print_json(c.out, client::to_json(*explanation)) : print_explanation(c.out, *explanation);
+  const auto status = c.json ? api::Status() : client->overview(service_timeout);
+  if (!status) return report_service(c, status.error());
+  c.json ? print_json(c.out, client::to_json(*explanation))
+         : print_why(c.out, *explanation, *status, c.verbose);
   return exit_ok;
 }
 
@@ -122,6 +127,10 @@ int why_resource(Context& c, const ShowOptions& o) {
 int what_if(Context& c, const WhatIfOptions& o) {
   auto supposed = supposed_by(o, c.environment.unix_time());
   if (!supposed) return report(c, supposed.error(), exit_usage);
+  for (auto& command : *supposed->mutable_commands())
+    for (auto& property : *command.mutable_properties())
+      if (property.name() == "Device")
+        if (const int no = expand_disk_suffix(c, DiskAccess::read, property.mutable_value())) return no;
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   auto forecast = client->what_if(*supposed, service_timeout);
