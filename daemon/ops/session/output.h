@@ -50,7 +50,6 @@ void print_quorum(std::ostream& out, const api::Status& status);
 void print_node(std::ostream& out, const api::NodeStatus& node, const api::Status& status);
 void print_group(std::ostream& out, const api::GroupStatus& group, const api::Status& status);
 void print_resource(std::ostream& out, const api::ResourceStatus& resource);
-void print_explanation(std::ostream& out, const api::Explanation& explanation);
 void print_forecast(std::ostream& out, const api::Forecast& forecast);
 // "  groups/web FailoverThreshold: 10 -> 7", "+ groups/new".
 std::string change_text(std::ostream& out, const tree::PastChange& change);

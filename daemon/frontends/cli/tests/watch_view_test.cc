@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/text/utf8.h"
+
 namespace holdfast::cli {
 namespace {
 
@@ -64,7 +66,7 @@ TEST(WatchView, FitsIntoAnyScreenAndKeepsTheChosenGroupInSight) {
   WatchView view;
   auto s = cluster(200);
   s.mutable_groups(150)->set_name("a very long name of a group \x1b[2J that is far too long");
-  for (int i = 0; i < 9; ++i) s.add_warnings("something is wrong " + std::string(200, 'x'));
+  for (int i = 0; i < 9; ++i) s.add_warnings("something is wrong " + std::string(200 + i, 'x'));
   view.take(s, at(0), 0);
   for (int i = 0; i < 500; ++i) {
     view.choose(i < 150 ? 1 : 0);
@@ -72,7 +74,7 @@ TEST(WatchView, FitsIntoAnyScreenAndKeepsTheChosenGroupInSight) {
       const auto lines = view.lines(width, height, at(0));
       ASSERT_LT(lines.size(), height);
       for (const auto& line : lines) {
-        ASSERT_LE(line.text.size(), width + 2) << "the mark of a cut has three bytes";
+        ASSERT_LE(line.text.size() - std::ranges::count_if(line.text, is_utf8_continuation), width);
         ASSERT_EQ(line.text.find('\x1b'), std::string::npos);
       }
     }
