@@ -3,6 +3,7 @@
 #include "base/time/clock.h"
 #include "base/version.h"
 #include "check/node/fencing.h"
+#include "core/commands/plan.h"
 #include "model/database/refusal.h"
 
 namespace holdfast {
@@ -59,6 +60,7 @@ void ApiService::route(core::ApiRequested asked) {
   if (request.has_give_files()) return seal_files(std::move(asked));
   if (request.has_history())
     return replica_->read_history(request.history(), replier(asked, &api::Response::mutable_history));
+  if (!request.node_preflight().planned().empty()) return check_planned(asked);
   if (request.has_node_preflight()) {
     const auto reply = replier(asked, &api::Response::mutable_node_preflight);
     return with_snapshot([this, request, reply](Snapshot tree) {
@@ -73,6 +75,31 @@ void ApiService::route(core::ApiRequested asked) {
     });
   }
   disk_finder_.pass(std::move(asked));
+}
+
+// Runs the readiness checks on a private copy of the database, which has the planned resources.
+void ApiService::check_planned(const core::ApiRequested& asked) {
+  const auto reply =
+      [send = replier(asked, &api::Response::mutable_node_preflight)](Result<api::NodePreflight> found) {
+        if (found) found->set_includes_planned(true);
+        send(std::move(found));
+      };
+  const core::CommandContext context{.self = runtime_.config().node,
+                                     .members = runtime_.core().membership().view().set(),
+                                     .wall_time_ms = wall_clock_ms()};
+  with_snapshot([this, wanted = asked.request.node_preflight(), context, reply](const Snapshot& tree) {
+    previews_.post([this, loop = loop_, wanted, context, reply, tree] {
+      api::Apply changes;
+      *changes.mutable_commands() = wanted.planned();
+      const auto plan = core::plan_apply(*tree, changes, context);
+      if (!plan) return reply(fail(plan.error()));
+      auto copy = std::make_shared<core::Tree>(*tree);
+      copy->apply(plan->transaction, Sequence{}, core::Tree::NoticeDetail::nothing);
+      loop.post([this, copy = std::move(copy), wanted, reply]() mutable {
+        preflight_.look(std::move(copy), wanted, reply);
+      });
+    });
+  });
 }
 
 void ApiService::seal_files(core::ApiRequested asked) {

@@ -35,6 +35,7 @@ class ApiService final : public ClientPort {
 
  private:
   void route(core::ApiRequested asked);
+  void check_planned(const core::ApiRequested& asked);
   void seal_files(core::ApiRequested asked);
   template <typename Body>
   std::function<void(Result<Body>)> replier(const core::ApiRequested& asked, Body* (api::Response::*field)());
@@ -45,6 +46,7 @@ class ApiService final : public ClientPort {
   const std::function<api::Status()> host_status_;
   LoopQueue loop_;
   WorkerThread fencing_tests_{"fencing test"};
+  WorkerThread previews_{"preview"};
   DiskFinder disk_finder_;
   const std::shared_ptr<Replica> replica_;
   Readers readers_;
