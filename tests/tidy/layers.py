@@ -31,7 +31,7 @@ ALLOWED = {
     "check": "proto model config storage journal client ops iscsi netaddr fs-hooks monitor resources/sdk resources/physical-disk",
     "service": "proto model core config pki witness/client storage journal check/node kmod iscsi netaddr",
     "main": "config pki witness journal service monitor check/probes",
-    "frontends": "proto model config pki witness/client storage client ops check kmod iscsi netaddr fs-hooks",
+    "frontends": "proto model config pki witness/client storage client ops check kmod iscsi netaddr fs-hooks resources/ocf-agent",
 }
 INCLUDE_DIRECTORIES = ("", "daemon", "daemon/client/include", "daemon/resources/sdk/include", "daemon/resources/sdk/cxx")
 IMPURE = re.compile(r"#include <(sys/|unistd|thread|mutex|random|condition_variable|atomic|time\.h|ctime|errno|cerrno|"

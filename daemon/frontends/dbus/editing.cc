@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "frontends/dbus/agents.h"
 #include "frontends/dbus/as_user.h"
+#include "frontends/dbus/readiness.h"
 #include "model/configuration/expected.h"
 #include "model/configuration/past.h"
 #include "model/database/paths.h"
@@ -103,11 +105,17 @@ Status tie_to_stored_values(client::Client& client, const std::string& seen, Com
   HOLDFAST_TRY(const auto object,
                read_object(client, verb == Command::CLUSTER_SET ? "cluster" : kind, command->object()));
   if (!seen.empty()) RETURN_IF_ERROR(check_seen(object, *command, seen));
-  for (auto& property : *command->mutable_properties())
+  for (auto& property : *command->mutable_properties()) {
     // holdfastd refuses the mark if the property has no value.
-    if (const auto stored = object.exact.find(property.name());
-        stored != object.exact.end() && core::is_withheld(list_of(property)))
-      *property.mutable_list() = core::with_hidden_of(stored->second, list_of(property)).list().items();
+    const auto stored = object.exact.find(property.name());
+    if (stored == object.exact.end() || !core::is_withheld(list_of(property))) continue;
+    // A position is reliable only in the list that the caller has seen.
+    if (size_t index = 0; !seen.empty())
+      for (const auto& item : stored->second.list().items())
+        std::replace(property.mutable_list()->begin(), property.mutable_list()->end(), kept_item(index++),
+                     item);
+    *property.mutable_list() = core::with_hidden_of(stored->second, list_of(property)).list().items();
+  }
   core::expect_replaced_values(object.keys, command);
   return {};
 }
@@ -141,7 +149,8 @@ Result<Json> read_settings(client::Client& client, const std::string& kind, cons
   return settings_json(object);
 }
 
-Result<Json> configure(client::Client& client, Command command, const std::string& seen, bool dry_run) {
+Result<Json> configure(const ops::Context& context, client::Client& client, Command command,
+                       const std::string& seen, bool dry_run) {
   const auto verbs = {Command::CLUSTER_SET, Command::GROUP_CREATE, Command::GROUP_SET,
                       Command::RESOURCE_CREATE, Command::RESOURCE_SET};
   if (!is_in(command.verb(), verbs))
@@ -168,6 +177,7 @@ Result<Json> configure(client::Client& client, Command command, const std::strin
   warnings.insert(warnings.end(), forecast.warnings().begin(), forecast.warnings().end());
   Json result = result_json(changes, response, warnings);
   result["moves"] = client::to_json(forecast)["moves"];
+  HOLDFAST_TRY(result["readiness"], planned_readiness(context, client, changes));
   return result;
 }
 
@@ -195,7 +205,8 @@ Result<Json> roll_back(client::Client& client, uint64_t sequence, bool redacted,
   return result;
 }
 
-Result<Json> create_from_template(client::Client& client, const TemplateUse& use, bool dry_run) {
+Result<Json> create_from_template(const ops::Context& context, client::Client& client, const TemplateUse& use,
+                                  bool dry_run) {
   if (use.name.find('/') != std::string::npos)
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Cannot use the template '{}': paths are not accepted", use.name), 0,
@@ -205,7 +216,10 @@ Result<Json> create_from_template(client::Client& client, const TemplateUse& use
   HOLDFAST_TRY(const auto present, ops::read_database(client));
   HOLDFAST_TRY(const auto changes, ops::plan_additions(present, wanted));
   HOLDFAST_TRY(const auto response, ops::submit_changes(client, changes, dry_run));
-  return result_json(changes, response, ops::time_unit_warnings(wanted));
+  Json result = result_json(changes, response, ops::time_unit_warnings(wanted));
+  if (!dry_run) return result;
+  HOLDFAST_TRY(result["readiness"], planned_readiness(context, client, changes));
+  return result;
 }
 
 }  // namespace holdfast::dbus

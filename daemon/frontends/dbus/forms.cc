@@ -2,11 +2,17 @@
 
 #include <nlohmann/json.hpp>
 
+#include "check/cluster/disk_list.h"
 #include "check/cluster/shared_disks.h"
+#include "frontends/dbus/agents.h"
 #include "frontends/dbus/catalog.h"
 #include "frontends/dbus/editing.h"
 #include "frontends/dbus/methods.h"
 #include "frontends/dbus/objects.h"
+#include "frontends/dbus/readiness.h"
+#include "model/database/paths.h"
+#include "model/properties/fields.h"
+#include "ops/session/read.h"
 
 namespace holdfast::dbus {
 namespace {
@@ -31,14 +37,56 @@ int on_templates(sd_bus_message* message, void* self, sd_bus_error* error) {
 }
 
 // Only root has the node certificate that the other nodes ask for.
+int begin_for_administrator(sd_bus_message* message, void* self, sd_bus_error* error, bool as_root,
+                            Operation operation) {
+  Question question = question_for(true, std::move(operation));
+  question.needs_root = as_root;
+  return static_cast<Objects*>(self)->calls().begin(message, std::move(question), error);
+}
+
 int on_shared_disks(sd_bus_message* message, void* self, sd_bus_error* error) {
-  Question question = question_for(true, [](const auto& context, auto& client) {
+  return begin_for_administrator(message, self, error, true, [](const auto& context, auto& client) {
     return ops::find_shared_disks(context, client).map([](const auto& disks) {
       return json_text(ops::to_json(disks));
     });
   });
-  question.needs_root = true;
-  return static_cast<Objects*>(self)->calls().begin(message, std::move(question), error);
+}
+
+int on_disks(sd_bus_message* message, void* self, sd_bus_error* error) {
+  return begin_for_administrator(message, self, error, true, [](const auto& context, auto& client) {
+    return ops::list_disks(context, client, ops::DiskDetail::contents).map([](const auto& disks) {
+      return json_text(ops::to_json(disks));
+    });
+  });
+}
+
+int on_drill(sd_bus_message* message, void* self, sd_bus_error* error) {
+  const char* group = nullptr;
+  if (const int result = sd_bus_message_read(message, "s", &group); result < 0) return result;
+  return begin_for_administrator(message, self, error, true,
+                                 [name = std::string(group)](const auto& context, auto& client) {
+                                   return drill_group(context, client, name).map(json_text);
+                                 });
+}
+
+int on_agents(sd_bus_message* message, void* self, sd_bus_error* error) {
+  return begin_operation(message, self, error, false, [](const auto&, auto&) -> Result<std::string> {
+    return json_text(installed_agents());
+  });
+}
+
+int on_agent_form(sd_bus_message* message, void* self, sd_bus_error* error) {
+  const char* agent = nullptr;
+  const char* resource = nullptr;
+  if (const int result = sd_bus_message_read(message, "ss", &agent, &resource); result < 0) return result;
+  const auto describe = [agent = std::string(agent), resource = std::string(resource)](
+                            const ops::Context&, client::Client& client) -> Result<std::string> {
+    if (resource.empty()) return json_text(agent_form(agent, {}));
+    HOLDFAST_TRY(const auto tree, ops::read_database(client, core::resource_path(resource)));
+    return json_text(
+        agent_form(agent, tree.get(core::parameters_path(resource), core::ocf_agent::Parameters)));
+  };
+  return begin_for_administrator(message, self, error, true, describe);
 }
 
 int on_settings(sd_bus_message* message, void* self, sd_bus_error* error) {
@@ -84,10 +132,11 @@ int on_configure(sd_bus_message* message, void* self, sd_bus_error* error) {
   if (result < 0) return result;
   command.set_verb(client::command_named(verb));
   command.set_object(object);
-  return begin_operation(message, self, error, true,
-                         [command, settings = std::string(seen), dry_run](const auto&, auto& client) {
-                           return configure(client, command, settings, dry_run != 0).map(json_text);
-                         });
+  return begin_for_administrator(
+      message, self, error, dry_run != 0,
+      [command, settings = std::string(seen), dry_run](const auto& context, auto& client) {
+        return configure(context, client, command, settings, dry_run != 0).map(json_text);
+      });
 }
 
 int on_rollback_if_unchanged(sd_bus_message* message, void* self, sd_bus_error* error) {
@@ -112,9 +161,10 @@ int on_create_from_template(sd_bus_message* message, void* self, sd_bus_error* e
   if (result < 0) return result;
   use.name = name;
   use.group = group;
-  return begin_operation(message, self, error, true, [use, dry_run](const auto&, auto& client) {
-    return create_from_template(client, use, dry_run != 0).map(json_text);
-  });
+  return begin_for_administrator(
+      message, self, error, dry_run != 0, [use, dry_run](const auto& context, auto& client) {
+        return create_from_template(context, client, use, dry_run != 0).map(json_text);
+      });
 }
 
 }  // namespace
@@ -125,6 +175,10 @@ std::vector<sd_bus_vtable> form_methods() {
       HOLDFAST_QUESTION("Schema", "", , on_schema),
       HOLDFAST_QUESTION("Templates", "", , on_templates),
       HOLDFAST_QUESTION("SharedDisks", "", , on_shared_disks),
+      HOLDFAST_QUESTION("Disks", "", , on_disks),
+      HOLDFAST_QUESTION("Drill", "s", SD_BUS_PARAM(group), on_drill),
+      HOLDFAST_QUESTION("Agents", "", , on_agents),
+      HOLDFAST_QUESTION("AgentForm", "ss", SD_BUS_PARAM(agent) SD_BUS_PARAM(resource), on_agent_form),
       HOLDFAST_QUESTION("Settings", "ss", SD_BUS_PARAM(kind) SD_BUS_PARAM(name), on_settings),
       HOLDFAST_QUESTION("Configure", "ssasa{sas}b",
                         SD_BUS_PARAM(verb) SD_BUS_PARAM(object) SD_BUS_PARAM(properties) SD_BUS_PARAM(lists)

@@ -1,5 +1,6 @@
 // The methods from which a user interface builds its forms, and with which it submits them. No answer
-// contains a secret, not even for an administrator.
+// contains a secret, not even for an administrator. Only AgentForm returns the harmless Parameters of an
+// agent.
 #pragma once
 
 #include <systemd/sd-bus.h>

@@ -16,6 +16,8 @@
 #include "ops/history/change_log.h"
 #include "ops/history/events.h"
 #include "ops/history/failovers.h"
+#include "ops/history/plain_events.h"
+#include "ops/session/service.h"
 
 namespace holdfast::dbus {
 namespace {
@@ -110,16 +112,21 @@ int on_what_if(sd_bus_message* m, void* self, sd_bus_error* error) {
   return static_cast<Objects*>(self)->calls().begin(m, std::move(q), error);
 }
 
+template <bool Plain>
 int on_events(sd_bus_message* m, void* self, sd_bus_error* error) {
   std::vector<std::string> kinds;
   if (int r = read_texts(m, [&](const char* kind) { kinds.emplace_back(kind); }); r < 0) return r;
   const auto read = [kinds](const ops::Context&, client::Client& client) -> Result<std::string> {
     HOLDFAST_TRY(const auto selection, ops::select_events(kinds, true));
+    HOLDFAST_TRY(const auto status, Plain ? client.overview(ops::service_timeout) : api::Status());
+    ops::PlainEvents plain([&](uint32_t id) {
+      return status.nodes().empty() ? std::to_string(id) : client::node_name(status, id);
+    });
     std::string lines;
     // On a busy cluster the stream never falls silent.
     const Instant deadline = uptime_now() + Duration::seconds(10);
     RETURN_IF_ERROR(ops::read_events(client, selection, false, [&](const api::Event& event) {
-      lines += ops::json_line(event);
+      if (const auto shown = Plain ? plain.rewrite(event) : event) lines += ops::json_line(*shown);
       return uptime_now() < deadline;
     }));
     return lines;
@@ -266,7 +273,8 @@ std::vector<sd_bus_vtable> cluster_methods() {
       HOLDFAST_QUESTION("Why", "ss", SD_BUS_PARAM(group) SD_BUS_PARAM(resource), on_why),
       HOLDFAST_QUESTION("WhatIf", "asasa(sssasb)",
                         SD_BUS_PARAM(fail) SD_BUS_PARAM(start) SD_BUS_PARAM(commands), on_what_if),
-      HOLDFAST_QUESTION("Events", "as", SD_BUS_PARAM(kinds), on_events),
+      HOLDFAST_QUESTION("Events", "as", SD_BUS_PARAM(kinds), on_events<false>),
+      HOLDFAST_QUESTION("PlainEvents", "as", SD_BUS_PARAM(kinds), on_events<true>),
       HOLDFAST_QUESTION("Check", "", , on_check),
       HOLDFAST_QUESTION("Failovers", "", , on_failovers),
       HOLDFAST_QUESTION("Postmortem", "s", SD_BUS_PARAM(id), on_postmortem),

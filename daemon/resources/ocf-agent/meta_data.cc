@@ -24,13 +24,31 @@ bool is_true(const std::string& text) {
   return text == "1" || text == "true" || text == "yes";
 }
 
+struct ParserState {
+  MetaData meta;
+  std::string text;  // since the last start tag
+};
+
+void add_text(void* data, const char* text, int size) {
+  static_cast<ParserState*>(data)->text.append(text, static_cast<size_t>(size));
+}
+
+// The description of the agent precedes its parameters. The first language wins.
+void end_element(void* data, const char* element) {
+  auto& [meta, text] = *static_cast<ParserState*>(data);
+  std::string& summary = meta.parameters.empty() ? meta.summary : meta.parameters.back().summary;
+  if (strcmp(element, "shortdesc") == 0 && summary.empty()) summary = text;
+}
+
 void begin_element(void* data, const char* element, const char** attributes) {
-  auto& out = *static_cast<MetaData*>(data);
+  auto& [out, text] = *static_cast<ParserState*>(data);
+  text.clear();
   const std::string name = attribute(attributes, "name");
   if (strcmp(element, "parameter") == 0 && !name.empty()) {
     out.parameters.push_back({name, is_true(attribute(attributes, "required"))});
   } else if (strcmp(element, "content") == 0 && !out.parameters.empty()) {
-    if (!attribute(attributes, "default").empty()) out.parameters.back().required = false;
+    out.parameters.back().default_value = attribute(attributes, "default");
+    if (!out.parameters.back().default_value.empty()) out.parameters.back().required = false;
   } else if (strcmp(element, "action") == 0) {
     const std::string role = attribute(attributes, "role");
     if (role == "Master" || role == "Promoted") return;
@@ -74,15 +92,16 @@ Result<MetaData> parse_meta_data(const std::string& text) {
   if (!parser)
     return fail(ErrorCode::internal, "Cannot read the meta-data of the agent: this node is out of memory", 0,
                 "Check the memory with: free -h");
-  MetaData out;
-  XML_SetUserData(parser.get(), &out);
-  XML_SetStartElementHandler(parser.get(), begin_element);
+  ParserState state;
+  XML_SetUserData(parser.get(), &state);
+  XML_SetElementHandler(parser.get(), begin_element, end_element);
+  XML_SetCharacterDataHandler(parser.get(), add_text);
   if (XML_Parse(parser.get(), xml.data(), static_cast<int>(xml.size()), 1) != XML_STATUS_OK)
     return fail(ErrorCode::corrupt,
                 fmt::format("the meta-data is invalid: {} in line {}",
                             XML_ErrorString(XML_GetErrorCode(parser.get())), current_xml_line(parser.get())),
                 0, "Correct or reinstall the agent");
-  return out;
+  return std::move(state.meta);
 }
 
 }  // namespace holdfast::ocf

@@ -14,6 +14,8 @@ struct MetaData {
   struct Parameter {
     std::string name;
     bool required = false;  // and it has no default
+    std::string summary;
+    std::string default_value;
   };
   struct Action {
     std::string name;
@@ -23,6 +25,7 @@ struct MetaData {
   };
   std::vector<Parameter> parameters;
   std::vector<Action> actions;  // those of the promoted role left out
+  std::string summary;
 
   // The suggested time limit of an action (of this depth).
   Duration timeout(const std::string& action, Duration otherwise, int depth = 0) const;

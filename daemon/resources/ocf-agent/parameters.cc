@@ -45,22 +45,30 @@ Status check_spelling(const std::map<std::string, std::string>& parameters, cons
 
 }  // namespace
 
+std::vector<ParameterEntry> split_parameters(const std::vector<std::string>& list, const MetaData& meta) {
+  std::vector<ParameterEntry> entries;
+  for (size_t i = 0; i < list.size(); ++i) {
+    const std::string& item = list[i];
+    const size_t equals = item.find('=');
+    const std::string name = equals == std::string::npos ? "" : item.substr(0, equals);
+    if (equals == std::string::npos && !entries.empty())
+      entries.back().value += "," + item;
+    else if (entries.empty() || name.empty() || is_declared(name, meta) || is_common(name) ||
+             !goes_on(entries.back().value, item))
+      entries.push_back({name, item.substr(equals + 1), {}});
+    entries.back().items.push_back(i);
+  }
+  return entries;
+}
+
 Result<std::map<std::string, std::string>> read_parameters(const std::vector<std::string>& list,
                                                            const MetaData& meta) {
   std::map<std::string, std::string> out;
-  std::string* before = nullptr;
-  for (const auto& item : list) {
-    const size_t equals = item.find('=');
-    if (equals == std::string::npos && before != nullptr) {
-      *before += "," + item;
-      continue;
-    }
-    const std::string name = item.substr(0, equals);
-    if (equals == std::string::npos || name.empty())
+  for (const auto& entry : split_parameters(list, meta)) {
+    if (entry.name.empty())
       return fail(ErrorCode::invalid_argument,
-                  fmt::format("Cannot use Parameters: '{}' is not NAME=VALUE", item));
-    if (!is_declared(name, meta) && !is_common(name) && before != nullptr && goes_on(*before, item)) continue;
-    before = &(out[name] = item.substr(equals + 1));
+                  fmt::format("Cannot use Parameters: '{}' is not NAME=VALUE", list[entry.items.front()]));
+    out[entry.name] = entry.value;
   }
   RETURN_IF_ERROR(check_spelling(out, meta));
   for (const auto& p : meta.parameters)
