@@ -44,7 +44,7 @@ def test_every_size(two, desk, pictures, width, dark):
     desk.browser.size(width, 900, dark)
     page = desk.open()
     views = {"": "Last events", "groups/web": "Candidate nodes", "failovers": "moved by an administrator", "changes": "Update",
-             "quorum": "Registered keys", "check": "Check now"}
+             "quorum": "Registered keys", "check": "Check now", "nodes": "Addresses", "networks": "Hears", "disks": "Search again", "events": "web-srv"}
     for place, text in views.items():
         page.run(f"location.hash = '#/{place}'")
         page.wait_text(text, "main")
@@ -74,7 +74,7 @@ def test_who_may_change(two, pictures):
             page = desk.open()
             if told:
                 page.wait_text(told, "header")
-                assert page.buttons() == [] and page.text("nav").split() == ["Overview", "Failovers", "Quorum"]
+                assert page.buttons() == [] and page.text("nav").split() == ["Overview", "Nodes", "Networks", "Quorum", "Events", "Failovers"]
                 page.click("web")
                 page.wait_text("Candidate nodes")
                 assert page.buttons() == ["Why is web-ip Online?", "Why is web-srv Online?"]

@@ -171,6 +171,20 @@ export function groupActions(cluster, group, tell) {
     return [otherNodes.length > 0 && ["Move…", move], canStart && ["Bring online…", online], canStop && ["Take offline…", offline]].filter(Boolean);
 }
 
+// `object` is "group:NAME", "resource:NAME", or "" for the cluster.
+export function maintenanceAction(cluster, object, isOn, tell) {
+    const name = object.replace(":", " ") || "the cluster";
+    const verb = isOn ? "End maintenance" : "Start maintenance";
+    return [`${verb}…`, () => new Change(cluster, {
+        title: `${verb} of ${name}`,
+        button: () => verb,
+        command: () => ["cluster-maintenance", object, "", [`Maintenance=${isOn ? 0 : 1}`]],
+        rest: () => [isOn ? `Holdfast reacts to failures of ${name} again, unless another maintenance covers them`
+            : `Holdfast keeps monitoring ${name}, but does not restart or move resources that fail`],
+        done: () => `${isOn ? "Ended" : "Started"} the maintenance of ${name}`,
+    }, tell)];
+}
+
 const isStopped = resource => ["Offline", "Failed"].includes(resource.state_text);
 const dependentsOf = (cluster, name) => cluster.status.resources.filter(other => other.dependencies.some(entry => entry.split("|").includes(name)));
 
@@ -204,6 +218,7 @@ export function resourceActions(cluster, group, resource, tell) {
     const others = dependentsOf(cluster, name).length > 0 ? ", and so do the resources that need it" : "";
     const canStart = isStopped(resource) && stoppedRequirements(cluster, group).length === 0;
     return [
+        resource.maintenance && !group.instance_of && maintenanceAction(cluster, `resource:${name}`, true, tell),
         canStart && action("Bring online…", `Bring ${name} online`, "resource-online", [`${name} starts after the resources that it needs`], `${name} is online`),
         resource.state_text !== "Offline" &&
             action("Take offline…", `Take ${name} offline`, "resource-offline", [`${name} stops${others}`], `${name} is offline`),

@@ -15,7 +15,7 @@ export class Answers {
             return known;
         const answer = { version, value: known?.value };
         this.all.set(topic, answer);
-        ask().then(value => { answer.value = value }, error => { answer.error = error })
+        answer.ready = ask().then(value => { answer.value = value }, error => { answer.error = error })
                 .then(() => this.all.get(topic) === answer && this.changed());
         return answer;
     }

@@ -14,6 +14,7 @@ function report(check) {
         el("p", { role: "status" }, check.sound ? "No problems found." : "The check found problems. Follow the hints below."),
         !check.sound && el("ul", { class: "findings" }, check.findings.map(it =>
             el("li", {}, el("strong", {}, `${it.node}, ${it.item}: `), it.text, it.remedy && el("small", {}, it.remedy)))),
+        check.remarks.map(text => el("small", {}, text)),
         table("Report", ["Node", ...items], rows),
     ];
 }

@@ -1,17 +1,17 @@
 // The cluster as this page knows it: its state, its last events, and a way to ask and to change it.
 // Speaks with org.holdfast.Cluster1 (docs/reference/api.md) as the user who is logged in.
+import { UNKNOWN_HEALTH } from "./health.js";
 import { errorText, isRefused } from "./words.js";
 
 const cockpit = window.cockpit;
 const NAME = "org.holdfast.Cluster1";
 const PATH = "/org/holdfast/Cluster1";
 
-// Of what happened to groups and resources every node hears by the values that changed; the events of the others tell of the node that is asked.
-const KINDS = ["VALUE", "GROUP_STATE", "RESOURCE_DIRTY", "RESOURCE_HELD", "NODE_STATE", "NODE_REMOVED", "NODE_QUARANTINED", "NETWORK_STATE",
+// Only the quorum owner has the event GROUP_OWNER. Every node sees the value Owner change.
+const KINDS = ["VALUE", "GROUP_STATE", "RESOURCE_STATE", "RESOURCE_DIRTY", "RESOURCE_HELD", "NODE_STATE", "NODE_REMOVED", "NODE_QUARANTINED", "NETWORK_STATE",
     "NODE_FENCE", "MONITOR_STATE", "CLUSTER_STATE", "QUORUM_STATE", "QUORUM_DEVICE", "CHECKPOINT", "CONFIRMATION"];
-const GROUP_KINDS = ["VALUE", "GROUP_STATE", "RESOURCE_DIRTY", "RESOURCE_HELD", "CHECKPOINT"];
-const VALUES = /^(groups|resources)\/([^/]+):(Owner|State)$/;
-const RESOURCE_STATES = { 2: "Online", 3: "Offline", 4: "Failed" }; // and states on the way, which are no news
+const GROUP_KINDS = ["VALUE", "GROUP_STATE", "RESOURCE_STATE", "RESOURCE_DIRTY", "RESOURCE_HELD", "CHECKPOINT"];
+const OWNER = /^groups\/([^/]+):Owner$/;
 const EVENTS_MAX = 1000;
 
 // Some of the state changes without a signal.
@@ -26,10 +26,9 @@ const wait = ms => new Promise(resolve => setTimeout(resolve, ms));
 
 function isNews({ kind, object, from, to }) {
     if (kind !== "VALUE")
-        return KINDS.includes(kind);
-    const [, , , name] = object.match(VALUES) || [];
+        return KINDS.includes(kind) && !(kind === "RESOURCE_STATE" && to.endsWith("Pending"));
     const isNewGroup = !from && to === "0";
-    return (name === "Owner" && !isNewGroup) || (name === "State" && to in RESOURCE_STATES);
+    return OWNER.test(object) && !isNewGroup;
 }
 
 export class Cluster {
@@ -63,7 +62,7 @@ export class Cluster {
         client.addEventListener("close", (_, options) => this.client === client && this.onClose(options));
         client.subscribe({ path_namespace: PATH }, (path, iface, signal, args) => this.onSignal(iface, signal, args));
         this.refresh();
-        this.readEvents();
+        this.eventsRead = this.readEvents();
     }
 
     onOwner(owner) {
@@ -126,6 +125,7 @@ export class Cluster {
     async readStatus() {
         const reading = ++this.readingsBegun;
         const status = await this.ask("Overview", "", []);
+        status.health ??= UNKNOWN_HEALTH;
         let { groupValues, valuesVersion } = this;
         const version = `${status.epoch} ${status.quorum.last_sequence}`;
         if (status.phase === "member" && version !== valuesVersion) {
@@ -145,11 +145,10 @@ export class Cluster {
         this.changed();
     }
 
-    onSignal(iface, signal, args) {
-        if (iface === NAME && signal === "Event") {
-            const [kind, object, from, to, cause, time] = args;
-            this.addEvents([{ time, kind, object, from, to, cause }]);
-        }
+    onSignal(iface, signal, [kind, object, from, to]) {
+        // The signal has the internal wording, so it only prompts a new reading.
+        if (iface === NAME && signal === "Event" && isNews({ kind, object, from, to }))
+            this.eventsTimer ??= setTimeout(() => this.eventsRead.then(() => { this.eventsRead = this.readEvents() }), PAUSE_MS);
         this.refresh();
     }
 
@@ -157,7 +156,7 @@ export class Cluster {
         const news = more.filter(isNews);
         if (!news.length)
             return;
-        const all = new Map([...this.events, ...news].map(event => [JSON.stringify(event), event]));
+        const all = new Map([...news.reverse(), ...this.events].map(event => [JSON.stringify({ ...event, cause: "" }), event]));
         this.events = [...all.values()].sort((a, b) => b.time - a.time).slice(0, EVENTS_MAX);
         this.changed();
     }
@@ -166,25 +165,20 @@ export class Cluster {
     // `names`: only of these groups and resources.
     lastEvents(count, names) {
         const nodes = Object.fromEntries(this.status.nodes.map(node => [node.id, node.name]));
-        const isWanted = event => !names || (GROUP_KINDS.includes(event.kind) && names.has(event.object.match(VALUES)?.[2] ?? event.object));
-        return this.events.filter(isWanted).slice(0, count).map(event => {
-            const [, , object, name] = event.object.match(VALUES) || [];
-            if (event.kind !== "VALUE")
-                return event;
-            return name === "Owner"
-                ? { ...event, object, from: nodes[event.from], to: nodes[event.to] || "no node" }
-                : { ...event, object, from: "", to: RESOURCE_STATES[event.to] };
-        });
+        const named = event => event.kind !== "VALUE" ? event
+            : { ...event, object: event.object.match(OWNER)[1], from: nodes[event.from], to: nodes[event.to] || "no node" };
+        return this.events.map(named).filter(event => !names || (GROUP_KINDS.includes(event.kind) && names.has(event.object))).slice(0, count);
     }
 
     async readEvents() {
+        this.eventsTimer = null;
         try {
-            const lines = await this.call("Events", "as", [KINDS]);
+            const lines = await this.call("PlainEvents", "as", [KINDS]);
             this.addEvents(lines.split("\n").filter(Boolean).map(JSON.parse).map(({ wall_time_ms: time, kind, object, old_value: from, new_value: to, cause }) =>
                 ({ time, kind, object, from, to, cause })));
             this.past = "No events since holdfastd started.";
         } catch (error) {
-            this.past = `Cannot load earlier events: ${errorText(error)}`;
+            this.past = `Cannot load the events: ${errorText(error)}`;
         }
         this.changed();
     }

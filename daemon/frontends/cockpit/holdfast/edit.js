@@ -1,4 +1,5 @@
 // The forms that edit properties and add a resource.
+import { AGENT_TYPE, withAgentInputs } from "./agent.js";
 import { Form, valueText } from "./form.js";
 import { configure, PropertyInput } from "./properties.js";
 
@@ -72,8 +73,8 @@ function choicesFor(status, subject, { name, scope }) {
  * @param {Settings} current
  */
 function conflicts(inputs, seen, current) {
-    return inputs.filter(({ property: { name }, mode }) => JSON.stringify(seen.values[name]) !== JSON.stringify(current.values[name]) ||
-        (mode && seen.secrets_version !== current.secrets_version));
+    return inputs.filter(({ property: { name }, isHidden }) => JSON.stringify(seen.values[name]) !== JSON.stringify(current.values[name]) ||
+        (isHidden && seen.secrets_version !== current.secrets_version));
 }
 
 /**
@@ -92,8 +93,10 @@ export function editProperties(page, subject) {
         const known = propertiesOf(schema, cluster.status, subject);
         const isCustom = subject.kind === "resource" && !schema.types.some(type => type.name === subject.type);
         const properties = [...isCustom ? customProperties(seen, known) : [], ...known];
-        const inputs = () => properties.map(property => new PropertyInput(form, property,
-            { current: seen.values[property.name], extra: choicesFor(cluster.status, subject, property) }));
+        const agents = subject.type === AGENT_TYPE ? await cluster.ask("Agents", "", []) : [];
+        const inputs = () => withAgentInputs(properties.map(property => new PropertyInput(form, property,
+            { current: seen.values[property.name], extra: choicesFor(cluster.status, subject, property) })), agents, subject.name, seen.secrets_version);
+        await Promise.all(inputs().map(input => input.ready));
         return {
             button: "Save",
             fields: () => inputs().flatMap(input => input.fields()),
@@ -114,7 +117,10 @@ export function editProperties(page, subject) {
                 }
                 return configure(cluster, { verb: `${subject.kind}-set`, object: subject.name, inputs: changed, seen: current }, isDryRun);
             },
-            done: outcome => page.tell("good", `Saved the properties of ${title}. ${outcome.remark}`),
+            done(outcome) {
+                const isPending = subject.kind === "resource" && cluster.status.resources.some(other => other.name === subject.name && other.pending_changes.length > 0);
+                page.tell("good", `Saved the properties of ${title}. ${isPending ? "Restart the resource to apply them." : outcome.remark}`);
+            },
         };
     });
 }
@@ -128,6 +134,7 @@ export function addResource(page, group) {
     return new Form(page, `Add a resource to ${group.name}`, async form => {
         /** @type {Schema} */
         const schema = await cluster.ask("Schema", "", []);
+        const agents = await cluster.ask("Agents", "", []);
         const types = schema.types.filter(type => type.parallel || !group.parallel).map(type => [type.name, type.name]);
         /** @type {Field} */
         const name = { id: "name", label: "Name", kind: "text", required: true, help: "Name of the resource, unique in the cluster." };
@@ -135,17 +142,17 @@ export function addResource(page, group) {
         const type = { id: "type", label: "Type", kind: "choice", required: true, choices: [["", "Choose a type"], ...types] };
         const inputs = () => {
             const subject = { kind: "resource", name: "", type: form.value(type), group };
-            return (subject.type ? propertiesOf(schema, cluster.status, subject) : []).map(property => {
+            return withAgentInputs((subject.type ? propertiesOf(schema, cluster.status, subject) : []).map(property => {
                 /** @type {Partial<Field>} */
                 const extra = property.type === "physical-disk" && property.name === "Device" ? { kind: "disk" } : choicesFor(cluster.status, subject, property);
                 return new PropertyInput(form, property, { extra });
-            });
+            }), agents);
         };
         return {
             button: "Add the resource",
             fields: () => [name, type, ...inputs().flatMap(input => input.fields())],
             notes: () => [cluster.groupValues.get(group.name)?.PersistentState?.v === 0 ? "The resource starts when you bring the group online."
-                : "The resource starts at once, because the group is set to be online."],
+                : "The resource starts at once, because the group is set to be online.", ...inputs().flatMap(input => input.notes())],
             submit: isDryRun => configure(cluster, { verb: "resource-create", object: form.value(name).trim(), inputs: inputs(),
                 fixed: [`Group=${group.name}`, `Type=${form.value(type)}`] }, isDryRun),
             done: outcome => page.tell("good", `Added resource ${form.value(name)}. ${outcome.remark}`),

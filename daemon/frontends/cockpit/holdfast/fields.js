@@ -64,7 +64,7 @@ function suggestions(form, field) {
 }
 
 /** @param {number} bytes */
-function sizeText(bytes) {
+export function sizeText(bytes) {
     const units = ["MiB", "GiB", "TiB"];
     const power = Math.max(0, Math.min(units.length - 1, Math.floor(Math.log2(bytes) / 10) - 2));
     return `${Number((bytes / 1024 ** (power + 2)).toFixed(1))} ${units[power]}`;

@@ -25,10 +25,10 @@ const URL_WITH_LOGIN = /:\/\/.*@/;
 const NOT_IN_PREVIEW = ["Group", "PersistentState"];
 
 /**
- * Returns a text for comparing previews. The reason of a move is left out, because it quotes the current load.
+ * Returns a text for comparing previews. It omits the readiness and the reason of a move, because they quote measurements.
  * @param {Outcome | null} outcome
  */
-const essence = outcome => JSON.stringify({ ...outcome, moves: outcome?.moves.map(move => [move.group, move.to]) });
+const essence = outcome => JSON.stringify({ ...outcome, readiness: null, moves: outcome?.moves.map(move => [move.group, move.to]) });
 
 /** @param {import("./types.js").Value | null | undefined} value */
 export function valueText(value) {
@@ -125,7 +125,8 @@ export class Form {
 
     // Cockpit reloads the page after it has lost its connection. The draft survives that, but never has secrets.
     saveDraft() {
-        const fields = (this.plan?.fields() ?? []).filter(field => this.isChanged(field) && !field.secret && !URL_WITH_LOGIN.test(this.value(field)));
+        const fields = (this.plan?.fields() ?? []).filter(field => this.isChanged(field) && !field.secret && !field.isPrivate &&
+            !URL_WITH_LOGIN.test(this.value(field)));
         sessionStorage.setItem(this.draftKey, JSON.stringify(fields.map(field => [field.id, field.initial ?? "", this.value(field)])));
     }
 
@@ -253,6 +254,8 @@ export class Form {
             el("h3", { tabindex: "-1" }, "Preview"),
             notes.length > 0 && el("ul", {}, notes.map(text => el("li", {}, text))),
             warnings.filter(Boolean).map(text => el("p", { class: "note" }, text)),
+            !!preview.readiness?.length && el("div", { class: "note readiness" }, el("strong", {}, "Readiness problems"),
+                el("ul", {}, preview.readiness.map(({ nodes, text }) => el("li", {}, `On ${nodes.join(", ")}: ${text}`)))),
             preview.changes.map(change => [
                 el("h4", {}, capitalized(change.action)),
                 factList(Object.entries(change.properties).filter(([name]) => !NOT_IN_PREVIEW.includes(name)).map(([name, value]) =>
@@ -262,7 +265,7 @@ export class Form {
 
     view() {
         const { plan, preview } = this;
-        const next = plan && preview ? plan.button : plan ? "Preview" : "Try again";
+        const next = plan && this.isBusy && !preview ? "Checking…" : plan && preview ? plan.button : plan ? "Preview" : "Try again";
         return el("form", { novalidate: true, "aria-busy": String(this.isBusy), onsubmit: (/** @type {Event} */ event) => this.onSubmit(event) },
             el("div", { "data-key": "notices", role: "status" },
                 this.page.cluster.trouble && el("p", { class: "note" }, "The connection to the cluster is lost. Your input is kept."),

@@ -1,12 +1,14 @@
 // One group: the reason for its state, its resources and their dependencies, its relations, and its recent events.
-import { actionButtons, groupActions, groupDeletion, resourceActions } from "./actions.js";
+import { actionButtons, groupActions, groupDeletion, maintenanceAction, resourceActions } from "./actions.js";
 import { answerView } from "./answer.js";
 import { openDialog } from "./dialog.js";
 import { el } from "./dom.js";
+import { drill } from "./drill.js";
 import { addResource, editProperties } from "./edit.js";
 import { eventList } from "./events.js";
 import { valueText } from "./form.js";
 import { dependencyPicture } from "./graph.js";
+import { causeView, serviceBadge } from "./health.js";
 import { prepareStorage } from "./prepare.js";
 import { nodesText, relationsView, restrictions } from "./relations.js";
 import { factList, section, sectionWith, table } from "./table.js";
@@ -30,9 +32,9 @@ function reasonView(why) {
 }
 
 function placementView(why) {
-    const nodes = why.nodes.map(node => ({ key: node.node, cells: [node.node, badge(node.can ? "yes" : "no"), node.why] }));
+    const nodes = why.nodes.map(node => ({ key: node.node, cells: [node.node, node.can ? "yes" : "no", node.why] }));
     return [
-        nodes.length > 0 && [el("h3", {}, "Candidate nodes, best first"), table("Candidate nodes", ["Node", "Can run the group", "Why"], nodes)],
+        nodes.length > 0 && [el("h3", {}, "Candidate nodes, best first"), table("Candidate nodes", ["Node", "Allowed", "Why"], nodes)],
         why.moves.length > 0 && el("details", {}, el("summary", {}, "Earlier placements"), happenings(why.moves)),
     ];
 }
@@ -64,9 +66,11 @@ function resourceRow(page, group, resource) {
     const { name, type } = resource;
     const edit = !group.instance_of && ["Edit…", () => editProperties(page, { kind: "resource", name, type, group })];
     const pending = resource.pending_changes.length > 0 && `Restart to apply: ${resource.pending_changes.join(", ")}`;
+    const address = type === "ip-address" && page.answer(`address ${name}`, page.cluster.valuesVersion,
+        () => page.cluster.ask("Settings", "ss", ["resource", name])).value?.values.Address;
     return {
         key: name,
-        cells: [name,
+        cells: [el("div", {}, name, address && el("small", {}, address)),
             el("div", {}, badge(resource.state_text), " ",
                 el("button", { type: "button", class: "link", "aria-label": `Why is ${name} ${resource.state_text}?`, onclick: () => explainResource(page, resource) }, "Why?"),
                 [resource.message, pending].map(text => text && el("small", {}, text))),
@@ -83,16 +87,18 @@ function resourcesView(page, group, resources) {
         : el("p", {}, "The group has no resources."));
 }
 
-function titleView(page, group, resources) {
+function titleView(page, group, resources, service) {
     const { cluster } = page;
     const { name } = group;
     const canPrepare = cluster.isRoot && group.state_text !== "Online" && resources.some(resource => resource.type === "filesystem");
     const nodes = nodesText(cluster, group);
-    return el("div", { "data-key": "title", class: "title" }, el("h2", {}, name), groupBadges(group),
+    return el("div", { "data-key": "title", class: "title" }, el("h2", {}, name), groupBadges(group, service && serviceBadge(service)),
         el("span", {}, group.moving_to ? `moving from ${group.owner} to ${group.moving_to}` : nodes && `on ${nodes}`),
         actionButtons(cluster, [
             canPrepare && ["Prepare storage…", () => prepareStorage(page, group)],
             ...groupActions(cluster, group, page.tell),
+            !group.instance_of && ["Drill…", () => drill(cluster, name)],
+            !group.instance_of && maintenanceAction(cluster, `group:${name}`, group.maintenance, page.tell),
             !group.instance_of && ["Edit…", () => editProperties(page, { kind: "group", name, group })],
             groupDeletion(cluster, group, (kind, text) => kind === "good" ? page.visit([], text) : page.tell(kind, text)),
         ], name));
@@ -102,20 +108,22 @@ export function groupView(page, name) {
     const { cluster } = page;
     const { status } = cluster;
     const group = status.groups.find(it => it.name === name);
-    const back = el("p", {}, el("a", { href: "#/" }, "All groups"));
+    const back = el("p", {}, el("a", { href: "#/" }, "All services"));
     if (!group)
-        return [back, el("p", { class: "bad message" }, `There is no group ${name} any more.`)];
+        return [back, el("p", { class: "bad message" }, status.phase === "member" ? `There is no group ${name} any more.` : `This node does not know the state of ${name}.`)];
     const resources = status.resources.filter(resource => resource.group === name);
     const version = JSON.stringify([status.epoch, status.quorum.last_sequence, group.state, !cluster.trouble]);
     const why = page.answer(`why ${name}`, version, () => cluster.ask("Why", "ss", [name, ""]));
     const settings = page.answer(`settings ${name}`, version, () => cluster.ask("Settings", "ss", ["group", name]));
     const members = status.groups.filter(it => it === group || it.instance_of === name);
+    const service = status.health.services.find(it => it.name === name);
     const isPair = page.width >= PAIR_WIDTH_MIN && resources.length > 0;
     return [
         back,
-        titleView(page, group, resources),
+        titleView(page, group, resources, service),
         el("div", { "data-key": "halves", class: isPair ? "halves two" : "halves" },
             section("State",
+                service && causeView(status.health, service),
                 group.state_text === "Online" && el("p", {}, "All resources are online."),
                 restrictions(cluster, group).map(text => el("p", {}, text)),
                 answerView(why, value => [reasonView(value), placementView(value)])),

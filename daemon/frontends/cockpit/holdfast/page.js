@@ -1,12 +1,15 @@
 // The page: which view is shown, what is told above it, and when it is drawn.
+import { maintenanceAction } from "./actions.js";
 import { Answers } from "./answer.js";
 import { changesView } from "./changes.js";
 import { checkView } from "./check.js";
 import { Cluster } from "./cluster.js";
 import { el, show } from "./dom.js";
 import { editProperties } from "./edit.js";
+import { eventsView } from "./events.js";
 import { failoversView, failoverView } from "./failovers.js";
 import { groupView } from "./group.js";
+import { disksView, networksView, nodesView } from "./inventory.js";
 import { overview } from "./overview.js";
 import { quorumView } from "./quorum.js";
 import { followTheme } from "./theme.js";
@@ -14,12 +17,16 @@ import { badge, clock, errorText } from "./words.js";
 
 const PLACES = [
     ["", "Overview", overview],
+    ["nodes", "Nodes", nodesView],
+    ["disks", "Disks", disksView],
+    ["networks", "Networks", networksView],
+    ["quorum", "Quorum", quorumView],
+    ["events", "Events", eventsView],
     ["failovers", "Failovers", (page, id) => id ? failoverView(page, id) : failoversView(page)],
     ["changes", "Changes", changesView],
-    ["quorum", "Quorum", quorumView],
     ["check", "Check", checkView],
 ];
-const FOR_ADMINISTRATORS = ["changes", "check"];
+const FOR_ADMINISTRATORS = ["disks", "changes", "check"];
 const HIDDEN = [["groups", "Group", (page, name) => groupView(page, name)]];
 
 const DELAY_MS = 50;
@@ -105,7 +112,7 @@ class Page {
     // `kind`: "good" or "bad". Stays until it is closed or something newer is told.
     tell(kind, text) {
         const close = el("button", { type: "button", onclick: () => show(at("news")) }, "Close");
-        show(at("news"), el("p", { class: `${kind} message` }, text, " ", close));
+        show(at("news"), el("p", { class: `${kind} message` }, el("time", {}, clock(Date.now())), " ", text, " ", close));
         at("news").scrollIntoView({ block: "nearest" });
     }
 
@@ -119,7 +126,8 @@ class Page {
         const { status, trouble, seen } = this.cluster;
         if (trouble)
             return el("p", { class: "bad message" }, errorText(trouble), seen && ` The page shows the state at ${clock(seen)}.`);
-        return status && status.phase !== "member" &&
+        // The overview has this in its summary.
+        return status && status.phase !== "member" && this.path[0] &&
             el("p", { class: "bad message" }, `${status.node_name} is not in the cluster (${status.phase}): ${status.phase_reason}. Open this page on another node.`);
     }
 
@@ -128,10 +136,12 @@ class Page {
         this.timer = null;
         const { status, trouble, mayChange, readOnlyCause } = this.cluster;
         this.drawnWidth = this.width;
+        const [, toggleMaintenance] = maintenanceAction(this.cluster, "", status?.maintenance, this.tell);
         show(at("head"), el("h1", {}, status ? `Cluster ${status.cluster_name}` : "Holdfast cluster"),
-            status && !trouble && badge(status.phase), status?.maintenance && badge("maintenance"),
+            status?.maintenance && badge("maintenance"),
             status && el("span", {}, `as ${status.node_name} sees it`),
             readOnlyCause && el("span", { class: "read-only" }, `Read-only. ${readOnlyCause}`),
+            mayChange && el("button", { type: "button", onclick: toggleMaintenance }, "Cluster maintenance…"),
             mayChange && el("button", { type: "button", onclick: () => editProperties(this, { kind: "cluster", name: "" }) }, "Cluster properties…"));
         const here = PLACES.some(([place]) => place === this.path[0]) ? this.path[0] : "";
         show(at("places"), PLACES.filter(([place]) => mayChange || !FOR_ADMINISTRATORS.includes(place)).map(([place, name]) =>

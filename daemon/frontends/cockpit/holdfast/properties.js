@@ -75,7 +75,10 @@ export class PropertyInput {
         this.field = { ...plainField(property), initial: text, advanced: !isProminent, ...extra };
         /** @type {Field | null} A hidden value changes only after the user has chosen how. */
         this.mode = null;
-        if (text.includes(SECRET_MARK)) {
+        /** @type {Promise<void> | undefined} Resolves when fields() is complete. */
+        this.ready = undefined;
+        this.isHidden = text.includes(SECRET_MARK);
+        if (this.isHidden) {
             const choices = [["", "Keep the hidden value"], ["add", "Add entries"], ["replace", "Replace the whole value"], ["remove", "Remove the value"]]
                     .filter(([mode]) => (mode !== "add" || property.kind === "list") && (mode !== "remove" || !property.required));
             this.mode = { id: `${this.field.id} mode`, label: property.name, kind: "choice", choices, help: `${this.field.help} Current value: ${withHiddenSecrets(text)}` };

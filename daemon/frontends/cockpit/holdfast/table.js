@@ -14,6 +14,12 @@ export function table(caption, allColumns, rows) {
                 : el("td", { "data-label": columns[i], class: cell.length === 0 && "empty" }, cell))))));
 }
 
+// Stores its text in page.memory.filter.
+export function filterField(page, placeholder) {
+    return el("label", { class: "find", "data-key": "find" }, "Find",
+        el("input", { type: "search", placeholder, oninput: event => page.remember({ filter: event.target.value }) }));
+}
+
 // `facts`: pairs of a name and a text.
 export function factList(facts) {
     return el("dl", { class: "facts" }, facts.map(([name, text]) => el("div", {}, el("dt", {}, name), el("dd", {}, text))));

@@ -19,13 +19,20 @@
  * @property {string} state_text
  * @property {string[]} dependencies
  * @property {string[]} possible_owners
+ * @property {string[]} pending_changes
+ */
+
+/**
+ * @typedef {{id: number, name: string, state: number, state_text: string, addresses: string[], software: string, protection: string,
+ *     maintenance_until_ms: number, obstacles: {resource: string, why: string}[], connectivity_problems: {why: string}[]}} Node
  */
 
 /**
  * @typedef {object} Status
  * @property {string} node_name
  * @property {number} functional_level
- * @property {{name: string, state: number}[]} nodes
+ * @property {Node[]} nodes
+ * @property {{name: string, state: string, local_address: string, reachable_nodes: number[]}[]} networks
  * @property {Group[]} groups
  * @property {Resource[]} resources
  */
@@ -45,6 +52,9 @@
  * @property {(...path: string[]) => string} link
  * @property {(kind: string, text: string) => void} tell
  * @property {(path: string[], text: string) => void} visit
+ * @property {Record<string, any>} memory The choices of the user in the current view.
+ * @property {(choices: object) => void} remember
+ * @property {(topic: string, version: string, ask: () => Promise<any>) => object} answer
  */
 
 /** @typedef {string | string[]} Value */
@@ -81,6 +91,7 @@
  * @property {string[]} [suggestions] Items that one click adds to a list.
  * @property {boolean} [required]
  * @property {boolean} [secret]
+ * @property {boolean} [isPrivate] The value is visible, but is never stored in a draft.
  * @property {boolean} [advanced] Whether the field is under "More properties".
  * @property {(value: string) => string} [check] Returns the problem of a value that is not empty, or "".
  */
@@ -92,6 +103,7 @@
  * @property {string} remark
  * @property {string[]} warnings
  * @property {{group: string, from: string, to: string}[]} moves
+ * @property {{nodes: string[], text: string}[]} [readiness]
  */
 
 export {};

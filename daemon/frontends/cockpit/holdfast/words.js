@@ -28,22 +28,30 @@ export function count(number, one, many = one + "s") {
 export const SECRET_MARK = "(only administrators see it)";
 export const withHiddenSecrets = text => text.replaceAll(SECRET_MARK, "(hidden)");
 
-const GOOD = ["Online", "Up", "held", "observed", "member", "ok", "up", "yes", "current"];
+const GOOD = ["Online", "Up", "held", "observed", "ok", "up", "yes", "current"];
 const BAD = ["Failed", "Down", "lost", "FAILED", "unreachable", "down"];
-const QUIET = ["Offline", "parallel", "instance"];
+const QUIET = ["Offline", "parallel", "instance", "not tested"];
 
 export function stateClass(text) {
     return GOOD.includes(text) ? "good" : BAD.includes(text) ? "bad" : QUIET.includes(text) ? "quiet" : "warning";
 }
 
 // The word says it, the colour only repeats it.
-export function badge(text) {
-    return el("span", { class: `badge ${stateClass(text)}` }, text || "unknown");
+export function badge(text, kind = stateClass(text)) {
+    return el("span", { class: `badge ${kind}` }, text || "unknown");
 }
 
-export function groupBadges(group) {
-    return el("span", { class: "badges" }, badge(group.state_text), group.parallel && badge("parallel"), group.instance_of && badge("instance"),
-        group.maintenance && badge("maintenance"));
+export function groupBadges(group, state) {
+    return el("span", { class: "badges" }, state || badge(group.state_text), group.parallel && badge("parallel"), group.instance_of && badge("instance"),
+        !state && group.maintenance && badge("maintenance"));
+}
+
+export const lines = texts => texts.length > 0 ? el("div", {}, texts.map(text => el("div", {}, text))) : "";
+
+// Whether `texts` contain every word of `filter`.
+export function matches(filter, texts) {
+    const text = texts.join(" ").toLowerCase();
+    return (filter ?? "").toLowerCase().split(/\s+/).every(word => text.includes(word));
 }
 
 export const capitalized = text => text.charAt(0).toUpperCase() + text.slice(1);
