@@ -14,8 +14,8 @@ const GROUP_KINDS = ["VALUE", "GROUP_STATE", "RESOURCE_STATE", "RESOURCE_DIRTY",
 const OWNER = /^groups\/([^/]+):Owner$/;
 const EVENTS_MAX = 1000;
 
-// Some of the state changes without a signal.
-const REFRESH_MS = 10000;
+// Some of the state, such as a network that loses its heartbeats, changes without a signal.
+const REFRESH_MS = 3000;
 const RETRY_MS = 1000;
 const SLOW_MS = 4000;
 // A move of a large group sends dozens of signals. A large cluster takes long to describe, so it is asked less often.
