@@ -110,7 +110,7 @@ def test_every_template_has_its_form(two, desk):
     page.choose("Template", "address")
     page.fill(Name="proxy", Address="10.99.1.100", Unit="nginx")
     page.click("Preview")
-    page.wait_text("belongs to resource 'web-ip'", "dialog [role=alert]")
+    page.wait_text("resource 'web-ip' has the same Address", "dialog [role=alert]")
     assert page.value("Unit") == "nginx"
 
 

@@ -133,6 +133,9 @@ def test_postgresql_in_the_browser(cluster, page):
     assert first.run("mountpoint -q /srv/db").rc != 0
     page.picture(pictures / "lab-group.png")
 
+    page.click("Disks")
+    page.wait_text("resource db-disk", f"tr[data-key='{identity[DATA_LUN]}']", 90)
+    assert f"{second.name}: not attached" in page.text(f"tr[data-key='{identity[PRIVATE_LUN]}']")
     page.click("Overview")
     assert set(offered_disks()) == {identity[SPARE_LUN]}
     assert "belongs to resource 'db-disk'" in page.text(".disks details")
