@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "frontends/dbus/agents.h"
 #include "frontends/dbus/as_user.h"
-#include "frontends/dbus/readiness.h"
+#include "frontends/dbus/queries/agents.h"
+#include "frontends/dbus/queries/readiness.h"
 #include "model/configuration/expected.h"
 #include "model/configuration/past.h"
 #include "model/database/paths.h"

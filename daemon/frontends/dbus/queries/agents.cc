@@ -1,4 +1,4 @@
-#include "frontends/dbus/agents.h"
+#include "frontends/dbus/queries/agents.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

@@ -1,4 +1,4 @@
-#include "frontends/dbus/readiness.h"
+#include "frontends/dbus/queries/readiness.h"
 
 #include <future>
 #include <map>
