@@ -24,7 +24,7 @@
 
 /**
  * @typedef {{id: number, name: string, state: number, state_text: string, addresses: string[], software: string, protection: string,
- *     maintenance_until_ms: number, obstacles: {resource: string, why: string}[], connectivity_problems: {why: string}[]}} Node
+ *     maintenance_until_ms: number, "obstacles": {resource: string, why: string}[], connectivity_problems: {why: string}[]}} Node
  */
 
 /**
