@@ -126,8 +126,7 @@ class Page {
         const { status, trouble, seen } = this.cluster;
         if (trouble)
             return el("p", { class: "bad message" }, errorText(trouble), seen && ` The page shows the state at ${clock(seen)}.`);
-        // The overview has this in its summary.
-        return status && status.phase !== "member" && this.path[0] &&
+        return status && status.phase !== "member" &&
             el("p", { class: "bad message" }, `${status.node_name} is not in the cluster (${status.phase}): ${status.phase_reason}. Open this page on another node.`);
     }
 
