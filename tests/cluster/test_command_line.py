@@ -114,7 +114,11 @@ def test_it_says_where_and_what_is_left_to_do():
 
         # A token is lost.
         add = ("--config", str(n1.config), "node", "add", "n3", "--address", "a=10.99.1.3", "--address", "b=10.99.2.3")
-        n1.cli(*add)
+        lost, renewed = n1.json(*add), n1.json(*add, "--renew")
+        assert renewed["node_id"] == lost["node_id"] and renewed["token"] != lost["token"]
+        assert "already exists" in n1.cli(*add[:-1], "b=10.99.2.33", "--renew", check=False).stderr
+        member = [word.replace("n3", "n2").replace(".3", ".2") for word in add[2:]]
+        assert "already exists" in n1.cli(*add[:2], *member, "--renew", check=False).stderr
         refused = n1.cli(*add, check=False).stderr
         advice = re.search(r"holdfast (node evict n3)", refused)
         assert advice, refused

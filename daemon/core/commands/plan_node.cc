@@ -27,6 +27,27 @@ std::string set_command_without(const Tree& tree, NodeId node) {
   return recommended_set_command(others, witnesses_of(tree));
 }
 
+// Replaces the unused token of the node at `key`. Returns false if the command would change anything else.
+bool renew_token(const Tree& tree, const std::string& key, const api::Command& command, uint64_t now_ms,
+                 Edit* edit) {
+  std::string hash;
+  uint64_t expires_ms = 0;
+  for (const auto& property : command.properties()) {
+    if (property.name() == node::EnrollmentHash)
+      hash = property.value();
+    else if (property.name() == node::EnrollmentExpires)
+      expires_ms = to_number<uint64_t>(property.value()).value_or(0);
+    else if (property.name() != node::Addresses ||
+             !std::ranges::is_permutation(items_of(property), tree.get(key, node::Addresses)))
+      return false;
+  }
+  const std::string unused = tree.get(key, node::EnrollmentHash);
+  if (unused.empty() || !is_sha256(hash) || expires_ms <= now_ms) return false;
+  edit->require_equal(key, node::EnrollmentHash, unused);
+  edit->set(key, node::EnrollmentHash, hash).set(key, node::EnrollmentExpires, expires_ms);
+  return true;
+}
+
 }  // namespace
 
 Status Planner::node_add() {
@@ -37,6 +58,10 @@ Status Planner::node_add() {
     taken.push_back(node.name);
     if (node.name != object_) continue;
     const bool joined = !tree_.get(node.key, node::Fingerprint).empty();
+    if (command_.force() && renew_token(tree_, node.key, command_, context_.wall_time_ms, &edit_)) {
+      plan_.text = std::to_string(node.id.value);
+      return {};
+    }
     return refuse(ErrorCode::already_exists,
                   fmt::format("'{}' already exists{}", node.name, joined ? "" : ", and has not joined yet"),
                   fmt::format("{}, evict the node before you add it again: holdfast node evict {}",

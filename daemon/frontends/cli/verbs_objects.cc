@@ -53,6 +53,8 @@ void add_node_verbs(CLI::App* root, Registry& r) {
                    ->capture_default_str(),
                "min", 1, 10080);
     if (replaces) v->add_flag("--force", o->force, "Replace the node even while the old machine is up");
+    if (!replaces)
+      v->add_flag("--renew", o->force, "Replace the unused token of a node that was already added");
     return one_each_time(v->add_option("--address", o->addresses,
                                        "NETWORK=ADDRESS of the new machine. Repeat it for each network"));
   };

@@ -39,6 +39,7 @@ Result<api::Command> addition_of(const NodeAddOptions& o) {
   api::Command command;
   command.set_verb(api::Command::NODE_ADD);
   command.set_object(o.name);
+  command.set_force(o.force);  // Replaces an unused token.
   auto* addresses = command.add_properties();
   addresses->set_name("Addresses");
   addresses->set_is_list(true);
