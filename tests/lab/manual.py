@@ -1,8 +1,17 @@
 """Runs the console blocks of a guide on two lab machines, and compares the output with the page."""
 import re
+import shlex
 
 from holdfast_lab import config
 
+MANUAL_SETUP = "../reference/manual-setup.md"
+MANUAL_CLUSTER = ("Attach the shared disks", "Install Holdfast and its kernel module", "Create the cluster", "Arm the watchdog")
+PINGS = "Shorten the pings of a Linux target"
+#: Emulated machines pause, as in the tuning guide. Frequent heartbeats would leave them no time for their services.
+SLOW_SETUP = "--set HeartbeatTimeoutMs=8000 --set HeartbeatIntervalMs=500 --set UpdateTimeoutMs=30000"
+#: These commands run on a terminal. A guide shows each answer after its question, or else the answer is y.
+ASKING = ("holdfast setup", "holdfast group create", "holdfast group prepare")
+QUESTION = re.compile(r"(\(--[a-z-]+\): |\[y/N\] )")
 POWER_CUT = "echo o >/proc/sysrq-trigger"
 #: A reader repeats these commands until they show the result.
 POLLED = ("holdfast node list", "holdfast group list", "holdfast cluster check", "lsblk")
@@ -26,6 +35,14 @@ def steps(page, section=""):
 def has_line(output, expected):
     pattern = ".*".join(re.escape(" ".join(part.split())) for part in expected.replace("TOKEN", "...").split("..."))
     return any(re.fullmatch(pattern, " ".join(line.split())) for line in output.splitlines())
+
+
+def on_terminal(node, command, answers):
+    """Returns the screen, with each answer after its question."""
+    script = shlex.quote("stty cols 200; " + command)
+    output = node.check(f"script -E never -qec {script} /dev/null", timeout=1800, stdin="".join(f"{answer}\n" for answer in answers).encode())
+    remaining = iter(answers)
+    return QUESTION.sub(lambda question: f"{question[0]}{next(remaining)}\n", output.replace("\r", ""))
 
 
 class Reader:
@@ -73,7 +90,12 @@ class Reader:
             node.check("holdfast cluster set HeartbeatTimeoutMs=5000 UpdateTimeoutMs=20000", timeout=60)
 
     def type(self, node, command, expected):
-        output = node.check("exec 2>&1; " + command.replace("TOKEN", self.token), timeout=300)
+        if command.startswith("holdfast setup"):
+            command += " " + SLOW_SETUP
+        if command.startswith(ASKING) and "--yes" not in command:
+            output = on_terminal(node, command, [QUESTION.split(line)[-1] for line in expected if QUESTION.search(line)] or ["y", "y"])
+        else:
+            output = node.check("exec 2>&1; " + command.replace("TOKEN", self.token), timeout=300)
         print(f"{node.name}# {command}\n{output}")
         if "node add" in command:
             self.token = re.search(r"holdfast cluster join (\S{20,})", output)[1]

@@ -5,13 +5,13 @@ import time
 import pytest
 from holdfast_lab import config
 from holdfast_lab.cluster import Client, LabCluster
-from manual import Reader
+from manual import MANUAL_CLUSTER, MANUAL_SETUP, PINGS, Reader
 
 LAB = {"nodes": 2, "servers": True, "storage_nets": ("front", "back"), "luns": (64, 512), "node_memory": 1536}
 UNIT = f"postgresql@{config.POSTGRESQL}-main"
-PINGS = "Shorten the pings of a Linux target"
 GUIDES = {
-    "first-cluster.md": ("Attach the shared disks", PINGS, "Install Holdfast and its kernel module", "Create the cluster", "Arm the watchdog"),
+    "first-cluster.md": (PINGS,),
+    MANUAL_SETUP: MANUAL_CLUSTER,
     "storage.md": ("Pauses of the array",),
     "postgresql.md": ("Prepare the nodes", "Move the data to the shared disk"),
 }

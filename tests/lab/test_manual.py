@@ -1,6 +1,6 @@
 """Follows the guides with the Debian package, on servers that have Debian's defaults and keep their root file system."""
 import pytest
-from manual import Reader
+from manual import MANUAL_CLUSTER, MANUAL_SETUP, PINGS, Reader
 
 LAB = {"nodes": 2, "servers": True, "storage_nets": ("front", "back"), "luns": (64, 512, 384, 96, 96), "node_memory": 1536}
 GUEST = """<domain type='qemu'><name>vm1</name><memory unit='MiB'>32</memory><os><type arch='x86_64'>hvm</type></os>
@@ -13,7 +13,9 @@ def reader(lab, deb):
         node.put(f"/root/{deb.name}", deb)
         node.check("grep -x 'node.startup = manual' /etc/iscsi/iscsid.conf && test ! -e /etc/multipath.conf")
     made = Reader(lab)
-    made.follow("first-cluster.md")
+    made.follow("first-cluster.md", PINGS)
+    for section in (*MANUAL_CLUSTER, "Test the fencing", "Test a power cut"):
+        made.follow(MANUAL_SETUP, section)
     yield made
     made.follow("uninstall.md")
     node = lab.nodes[0]

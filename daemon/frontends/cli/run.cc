@@ -91,7 +91,7 @@ void declare(CLI::App& app, Registry& registry) {
   app.add_option("--config", context.config_path, "Read this configuration file")->capture_default_str();
   app.footer(
       "Exit codes: 0 success, 1 failure, 2 wrong usage, 3 holdfastd unreachable, 4 timeout (the operation "
-      "may still finish).\nStart with 'holdfast cluster create --help' or 'holdfast cluster status'. See "
+      "may still finish).\nStart with 'holdfast setup --help' or 'holdfast cluster status'. See "
       "also holdfast(8) and the manual at " HOLDFAST_DOC_DIR "/README.md.");
   add_cluster_verbs(&app, registry);
   add_host_verbs(&app, registry);

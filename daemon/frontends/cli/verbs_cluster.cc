@@ -1,11 +1,50 @@
 #include "frontends/cli/common/actions.h"
+#include "frontends/cli/setup/setup.h"
 #include "frontends/cli/time_option.h"
 #include "frontends/cli/verbs.h"
 #include "ops/patch/patch.h"
 
 namespace holdfast::cli {
+namespace {
+
+void add_setup_verb(CLI::App* root, Registry& r) {
+  auto o = std::make_shared<setup::Options>();
+  auto* v = r.verb(root, "setup", "Prepare hosts by ssh, and create a cluster or add nodes to it",
+                   "  holdfast setup n1 n2\n"
+                   "  holdfast setup n1 n2 n3      add n3 to the cluster of n1 and n2\n"
+                   "  holdfast setup n1 n2 --portal 198.51.100.10 --quorum-disk WWN --data-disk WWN --yes\n"
+                   "Setup shows its commands before it runs them. Repeat it after an interruption.",
+                   o, setup::run_setup);
+  r.here(v);
+  const auto list = [&](const char* name, std::vector<std::string>& into, const char* text,
+                        const char* help) {
+    one_each_time(v->add_option(name, into, help))->option_text(text);
+  };
+  v->add_option("HOST", o->hosts, "All present and new nodes. ssh must reach each name as root")->required();
+  v->add_option("--name", o->name, "Give a new cluster this name. Default: holdfast");
+  list("--network", o->networks, "NAME=SUBNET",
+       "Use this network for a new cluster. Default: all subnets that the hosts share");
+  list("--portal", o->portals, "ADDRESS[:PORT]", "Log in to the iSCSI array at this address");
+  list("--target", o->targets, "NAME", "Log in to this iSCSI target. Default: the only target of the array");
+  v->add_option(
+      "--chap-file", o->chap_file,
+      "Read the lines username=USER and password=SECRET from this file, or from standard input for -");
+  v->add_option("--quorum-disk", o->quorum_disk, "Put the quorum of two nodes on this empty disk")
+      ->option_text("WWN");
+  list("--data-disk", o->data_disks, "WWN",
+       "Add this disk to multipath. The fencing test uses the first empty data disk");
+  list("--set", o->properties, "NAME=VALUE", "Set a property of a new cluster before the second node joins");
+  list("--ssh", o->ssh, "NAME=VALUE", "Set an option of ssh_config(5), such as Port=2222");
+  v->add_flag("--no-watchdog", o->no_watchdog, "Do not configure a watchdog");
+  v->add_flag("--no-fencing-test", o->no_fencing_test, "Skip the fencing test, which needs an empty disk");
+  v->add_flag("--keep-witnesses", o->keep_witnesses, "Do not change to the recommended witnesses");
+  v->add_flag("--dry-run", o->dry_run, "Show the next plan, but change nothing");
+}
+
+}  // namespace
 
 void add_host_verbs(CLI::App* root, Registry& r) {
+  add_setup_verb(root, r);
   CLI::App* host = r.noun(root, "host", "Check this machine before it becomes a node");
   auto check = std::make_shared<HostCheckOptions>();
   auto* v = r.verb(host, "check", "Check the networks, disks, clock and cluster port of this machine",

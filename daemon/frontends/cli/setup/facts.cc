@@ -1,0 +1,215 @@
+#include "frontends/cli/setup/facts.h"
+
+#include <nlohmann/json.hpp>
+
+#include "base/text/shell_word.h"
+
+namespace holdfast::setup {
+namespace {
+
+using ops::Json;
+
+// `fact NAME` follows a command, and labels its output and exit status. No command prints a secret.
+// The host check comes last, because its result includes the time.
+constexpr const char* host_script = R"sh(
+setting() { sed -n "/^\[$1\]/,/^\[/s/^ *$2 *= *[\"']\([^\"']*\).*/\1/p" "$config"; }
+cat /proc/sys/kernel/random/boot_id; fact boot_id
+if [ -e "$config" ]; then
+  setting cluster id; fact cluster_id
+  setting node name; fact node_name
+  setting watchdog device; fact watchdog
+  test -e /etc/holdfast/tls/authority.key; fact ca_key
+  systemctl -q is-enabled holdfastd; fact enabled
+  systemctl -q is-active holdfastd; fact active
+  holdfast --json cluster status; fact status
+  [ "$(holdfast db get "${tested_key%/*}" Result)" = failed ] ||
+    holdfast --json db get "$tested_key"; fact tested
+fi
+grep '^device = "/dev/disk/' "$config.pending"; fact pending
+modprobe -n holdfast; fact module
+test -c /dev/watchdog; fact watchdog_exists
+test -d /sys/module/softdog; fact softdog
+test -s "$softdog_file"; fact softdog_at_boot
+grep -x active /sys/class/watchdog/watchdog0/state ||
+  find /proc/[0-9]*/fd -lname /dev/watchdog -o -lname /dev/watchdog0 | grep . ||
+  systemctl show -P RuntimeWatchdogUSec | grep -vx 0 ||
+  find /etc/systemd/system -path '*.wants/watchdog.service' -o -path '*.requires/sbd.service' | grep .
+fact watchdog_busy
+if systemctl -q is-active multipathd; then
+  fact multipath_active
+else
+  multipath -t | grep 'find_multipaths.*strict'; fact multipath_strict
+fi
+ip -o address show dynamic | awk '{ sub("/.*", "", $4); print $4 }'; fact dynamic
+if firewall-cmd -q --state; then
+  for link in $(ip -o address show scope global | awk '!seen[$2]++ { print $2 }'); do
+    zone=$(firewall-cmd --get-zone-of-interface="$link") || zone=$(firewall-cmd --get-default-zone)
+    firewall-cmd -q --permanent --zone="$zone" --query-service=holdfast &&
+      firewall-cmd --zone="$zone" --list-all | grep -qE ' (holdfast|7420/udp)( |$)' || echo "$link $zone"
+  done; fact zones
+elif rules=$(ufw status; nft list ruleset; grep -q . /proc/net/ip_tables_names && iptables -S; true); then
+  case $rules in
+    *7420*) ;;
+    'Status: active'*) echo ufw ;;
+    *'chain INPUT'* | *'-A INPUT'* | *'-P INPUT DROP'*) echo iptables ;;
+    *'hook input'*drop* | *'hook input'*reject*) echo nft ;;
+  esac; fact firewall
+fi
+iscsiadm -m node 2>&1; fact iscsi
+iscsiadm -m node -o show | grep -E '^(# END|node\.(name|startup|conn\[0\]\.(address|port|startup)) )'
+fact records
+iscsiadm -m session | cut -d' ' -f3,4; fact sessions
+holdfast --json disk list --local; fact disks
+holdfast --json host check; fact host
+)sh";
+
+struct Fact {
+  std::string text;
+  int status = -1;  // The command did not run.
+  bool ok() const { return status == 0; }
+};
+using Facts = std::map<std::string, Fact>;
+
+Facts split_facts(const std::string& output) {
+  Facts facts;
+  std::string text;
+  for (const auto& line : split(output, '\n')) {
+    if (const auto words = split(line, ' '); words.size() == 3 && words[0] == "==")
+      facts[words[1]] = {trim(std::exchange(text, {})), to_number<int>(words[2]).value_or(-1)};
+    else
+      text += line + "\n";
+  }
+  return facts;
+}
+
+// Reads the lines "ADDRESS:PORT,TAG TARGET". A target name becomes part of a file name.
+IscsiPaths parse_paths(const std::string& text) {
+  IscsiPaths paths;
+  for (const auto& line : split(text, '\n')) {
+    const auto words = split(line, ' ');
+    if (words.size() != 2 || !is_alphanumeric(words[1], ".-_:@")) continue;
+    if (const auto portal = split(words[0], ','); portal.size() == 2 && to_number<int>(portal[1]))
+      paths[{words[1], portal[0]}] = portal[1];
+  }
+  return paths;
+}
+
+Iscsi parse_iscsi(Facts& facts) {
+  constexpr int no_records = 21;
+  Iscsi iscsi;
+  if (const Fact& listed = facts["iscsi"]; !listed.ok() && listed.status != no_records)
+    iscsi.error = with_reason("iscsiadm failed", listed.text);
+  if (const Fact& found = facts["discovery"]; found.status > 0)
+    iscsi.discovery_error = with_reason("the discovery failed", ops::cut(found.text, 300));
+  iscsi.offered = parse_paths(facts["discovery"].text);
+  iscsi.sessions = parse_paths(facts["sessions"].text);
+  std::map<std::string, std::string> record;
+  for (const auto& line : split(facts["records"].text, '\n')) {
+    if (const auto words = split(line, ' '); !line.starts_with("# END")) {
+      if (words.size() == 3) record[words[0]] = words[2];
+      continue;
+    }
+    const uint16_t port = to_number<uint16_t>(record["node.conn[0].port"]).value_or(0);
+    iscsi.records[{record["node.name"], host_port(record["node.conn[0].address"], port)}] |=
+        record["node.startup"] != "manual" || record["node.conn[0].startup"] == "automatic";
+    record.clear();
+  }
+  return iscsi;
+}
+
+// This function and the next throw Json::exception.
+Disks parse_disks(const Json& list) {
+  Disks disks;
+  for (const Json& disk : list.at("disks"))
+    for (const Json& view : disk.at("nodes"))
+      disks[disk.at("identity")] = {disk.at("suffix"),   view.at("device"),     disk.at("use"),
+                                    disk.at("contents"), disk.at("size_bytes"), view.at("paths"),
+                                    disk.at("empty")};
+  return disks;
+}
+
+void parse_status(const Json& status, const Json& tested, Host* host) {
+  if (status.at("node_name") != host->name || status.at("phase") != "member") return;
+  Cluster& cluster = host->cluster.emplace();
+  for (const Json& node : status.at("nodes")) {
+    const std::string name = node.at("name");
+    for (const Json& text : node.at("addresses"))
+      if (const auto address = parse_network_address(text.get<std::string>()))
+        cluster.nodes[name].push_back(*address);
+    if (name == host->name) node.at("protection_codes").get_to(host->protection);
+  }
+  if (tested.is_object())
+    for (const auto& entry : tested.items()) cluster.tested_nodes.insert(entry.key());
+  for (const Json& witness : status.at("quorum").at("witnesses")) {
+    cluster.witnesses.push_back(witness.at("device"));
+    if (witness.at("state") == "lost" || witness.at("state") == "unreachable")
+      cluster.failed_witnesses.push_back(witness.at("device"));
+  }
+  if (cluster.witnesses.empty()) cluster.witnesses.push_back(status.at("quorum").at("device"));
+}
+
+void parse_system(Facts& facts, Host* host) {
+  host->boot_id = facts["boot_id"].text;
+  host->cluster_id = facts["cluster_id"].text;
+  host->node_name = facts["node_name"].text;
+  host->watchdog = facts["watchdog"].text;
+  host->pending_quorum = facts["pending"].text;
+  host->has_ca_key = facts["ca_key"].ok();
+  host->service_enabled = facts["enabled"].ok();
+  host->service_active = facts["active"].ok();
+  host->module_installed = facts["module"].ok();
+  host->watchdog_exists = facts["watchdog_exists"].ok();
+  host->watchdog_busy = facts["watchdog_busy"].ok();
+  host->softdog_loaded = facts["softdog"].ok();
+  host->softdog_at_boot = facts["softdog_at_boot"].ok();
+  host->multipath_active = facts["multipath_active"].ok();
+  host->multipath_strict = facts["multipath_strict"].ok();
+  host->other_firewall = facts["firewall"].text;
+  host->dynamic_addresses = split(facts["dynamic"].text, '\n');
+  for (const auto& line : split(facts["zones"].text, '\n'))
+    if (const auto words = split(line, ' '); words.size() == 2) host->closed_zones[words[0]] = words[1];
+  host->iscsi = parse_iscsi(facts);
+}
+
+}  // namespace
+
+std::string facts_script(const std::vector<std::string>& portals) {
+  std::string script = R"sh(exec 2>/dev/null; fact() { printf '\n== %s %s\n' "$1" $?; }; fact start; )sh";
+  script +=
+      fmt::format("config={} tested_key={} softdog_file={}\n", default_config_path, tested_key, softdog_file);
+  // Unlike "discovery", the mode "discoverydb" keeps an existing discovery record.
+  for (const auto& portal : portals)
+    script += fmt::format(
+        "timeout -v 60 iscsiadm -m discoverydb -t sendtargets -p {} --discover -o nonpersistent 2>&1 && ",
+        shell_word(portal));
+  return script + "true; fact discovery" + host_script;
+}
+
+Result<Host> parse_facts(const std::string& name, const std::string& output) {
+  Facts facts = split_facts(output);
+  Host host;
+  host.name = name;
+  parse_system(facts, &host);
+  const auto unreadable = [&](const char* verb) {
+    return fail(ErrorCode::version,
+                fmt::format("Cannot inspect {}: 'holdfast {}' gave no result", name, verb), 0,
+                fmt::format("Install this release of Holdfast on that host, and try: ssh {} holdfast {}",
+                            name, verb));
+  };
+  const auto checked = ops::read_host_facts(facts["host"].text);
+  if (!checked) return unreadable("host check");
+  host.facts = *checked;
+  const char* verb = "disk list --local";
+  try {
+    host.disks = parse_disks(Json::parse(facts["disks"].text));
+    verb = "cluster status";
+    if (!facts["status"].text.empty())
+      parse_status(Json::parse(facts["status"].text), Json::parse(facts["tested"].text, nullptr, false),
+                   &host);
+  } catch (const Json::exception&) {
+    return unreadable(verb);
+  }
+  return host;
+}
+
+}  // namespace holdfast::setup

@@ -1,0 +1,72 @@
+// The state of a host, as one read-only shell script reports it.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "check/host/check_host.h"
+
+namespace holdfast::setup {
+
+// Has a value for each node that has passed the fencing test of setup.
+inline constexpr const char* tested_key = "checks/fencing/nodes";
+inline constexpr const char* softdog_file = "/etc/modules-load.d/holdfast-watchdog.conf";
+
+struct IscsiPath {
+  std::string target;
+  std::string portal;  // ADDRESS:PORT
+  auto operator<=>(const IscsiPath&) const = default;
+};
+// Maps each path to its portal group tag, which is empty if unknown.
+using IscsiPaths = std::map<IscsiPath, std::string>;
+
+struct Iscsi {
+  std::string error;  // Why the records cannot be listed.
+  std::string discovery_error;
+  IscsiPaths offered, sessions;
+  std::map<IscsiPath, bool> records;  // True if the host logs in at boot.
+};
+
+// An entry of `holdfast disk list`.
+struct Disk {
+  std::string suffix, device, use, contents;
+  uint64_t size_bytes = 0;
+  uint32_t paths = 0;
+  bool empty = false;
+};
+using Disks = std::map<std::string, Disk>;  // by identity
+
+struct Cluster {
+  std::map<std::string, std::vector<NetworkAddress>> nodes;  // Includes nodes that have not joined yet.
+  std::vector<std::string> witnesses, failed_witnesses;
+  std::set<std::string> tested_nodes;
+};
+
+struct Host : ops::CheckedHost {
+  std::string boot_id;
+  std::string cluster_id, node_name, watchdog;  // From holdfast.toml.
+  std::string pending_quorum;                   // The device of an interrupted `cluster create`.
+  std::optional<Cluster> cluster;               // Set while the host is a member.
+  std::set<std::string> protection;             // The codes of the running holdfastd.
+  bool service_enabled = false, service_active = false, has_ca_key = false;
+  bool module_installed = false;
+  bool watchdog_exists = false, watchdog_busy = false, softdog_loaded = false, softdog_at_boot = false;
+  bool multipath_active = false, multipath_strict = false;
+  std::map<std::string, std::string> closed_zones;  // Maps interfaces to firewalld zones without the service.
+  std::string other_firewall;                       // "ufw", "nft" or "iptables", if it has no rule for us.
+  std::vector<std::string> dynamic_addresses;
+  Iscsi iscsi;
+  Disks disks;
+
+  bool configured() const { return !cluster_id.empty(); }
+};
+using Hosts = std::vector<Host>;
+
+// The script also asks `portals` for their targets, without storing the answer.
+std::string facts_script(const std::vector<std::string>& portals);
+Result<Host> parse_facts(const std::string& name, const std::string& output);
+
+}  // namespace holdfast::setup

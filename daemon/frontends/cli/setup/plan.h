@@ -1,0 +1,46 @@
+// Derives the steps of setup from the facts of the hosts. No function here changes or asks a host.
+#pragma once
+
+#include "frontends/cli/setup/facts.h"
+#include "frontends/cli/setup/setup.h"
+
+namespace holdfast::setup {
+
+struct Step {
+  enum Kind {
+    plain,
+    optional,      // Setup reports a failure, and continues.
+    shows_output,  // Other steps show their output only after a failure.
+    reads_chap,    // Standard input has the CHAP settings.
+    prints_token,
+    reads_token,  // Standard input has the last token.
+  };
+  std::string host;
+  std::string purpose;  // Completes "Cannot …".
+  std::string command;  // Shell text, which is shown exactly as it runs. It never contains a secret.
+  Kind kind = plain;
+};
+
+struct Plan {
+  std::vector<Step> steps;
+  std::vector<std::string> notes;  // Work that remains for the administrator.
+  Disks written;                   // The disks to which the steps write.
+};
+
+// The first plan prepares the hosts and attaches the storage. It writes to no shared disk.
+Result<Plan> plan_hosts(const Hosts& hosts, const Options& options);
+// The second plan forms the cluster. It needs facts that were read after the first plan has run.
+Result<Plan> plan_cluster(const Hosts& hosts, const Options& options);
+
+// Returns null unless a host is a member.
+const Cluster* running_cluster(const Hosts& hosts);
+bool needs_quorum_disk(const Hosts& hosts);
+bool needs_fencing_test(const Hosts& hosts);
+// Returns the step that waits until the host is a member.
+Step membership_step(const Host& host);
+
+inline tl::unexpected<Error> refusal(std::string message, std::string hint) {
+  return fail(ErrorCode::invalid_argument, std::move(message), 0, std::move(hint));
+}
+
+}  // namespace holdfast::setup

@@ -1,0 +1,107 @@
+#include "base/system/distribution.h"
+#include "frontends/cli/setup/networks.h"
+#include "frontends/cli/setup/storage.h"
+
+namespace holdfast::setup {
+namespace {
+
+Status check_identities(const Hosts& hosts, const Options& options) {
+  const auto first = std::ranges::find_if(hosts, &Host::configured);
+  for (const Host& host : hosts) {
+    if (const Host& same = *std::ranges::find(hosts, host.boot_id, &Host::boot_id); &same != &host)
+      return refusal(
+          fmt::format("Cannot set up {} and {}: both names lead to the same machine", same.name, host.name),
+          "Name each host once, and check ~/.ssh/config");
+    if (!host.configured()) continue;
+    if (host.node_name != host.name || host.cluster_id != first->cluster_id ||
+        (!options.name.empty() && options.name != host.facts.cluster))
+      return refusal(
+          fmt::format("Cannot set up {}: the host is already node '{}' of cluster '{}' ({})", host.name,
+                      host.node_name, host.facts.cluster, host.cluster_id),
+          "Use these names, and name the nodes of only one cluster. Show them there with: holdfast status");
+    if (host.service_enabled && !host.service_active)
+      return refusal(fmt::format("Cannot set up {}: its holdfastd is stopped", host.name),
+                     "Run there: systemctl start holdfastd");
+  }
+  if (const Cluster* cluster = running_cluster(hosts))
+    for (const auto& [node, addresses] : cluster->nodes)
+      if (!is_in(node, options.hosts))
+        return refusal(
+            fmt::format("Cannot set up a part of the cluster: node {} is missing from the command", node),
+            fmt::format("Name all nodes: holdfast setup {} {}", join(options.hosts, " "), node));
+  return {};
+}
+
+// Applies the rules of `cluster check --ssh`, except those about the work that setup is about to do.
+Status compare_hosts(const Hosts& hosts, Plan* plan) {
+  std::vector<ops::CheckedHost> checked(hosts.begin(), hosts.end());
+  for (auto& host : checked) host.facts.cluster.clear();
+  ops::CheckReport storage;
+  ops::validate_host_disks(checked, &storage);
+  for (const auto& finding : ops::validate_hosts(checked).findings) {
+    if (finding.item == "protection" ||
+        std::ranges::count(storage.findings, finding.text, &ops::Finding::text) != 0)
+      continue;
+    if (finding.item != "networks" && finding.item != "clock")
+      return refusal(fmt::format("Cannot set up {}: {}", finding.node, finding.text), finding.remedy);
+    plan->notes.push_back(fmt::format("{}: {}. {}", finding.node, finding.text, finding.remedy));
+  }
+  return {};
+}
+
+void plan_modules(const Host& host, const Options& options, Plan* plan) {
+  if (!host.facts.module && host.module_installed)
+    plan->steps.push_back({host.name, "load the kernel module", "modprobe holdfast", Step::optional});
+  else if (!host.facts.module)
+    plan->notes.push_back(
+        fmt::format("{} has no kernel module, so only reservations stop its writes. Run there: {} && "
+                    "{}/package-hook build-module",
+                    host.name, install_command("module-tools kernel-headers"), HOLDFAST_HELPER_DIR));
+  if (options.no_watchdog || !host.watchdog.empty() || host.watchdog_busy) return;
+  if (!host.watchdog_exists || (host.softdog_loaded && !host.softdog_at_boot))
+    plan->steps.push_back({host.name, "load the software watchdog",
+                           fmt::format("modprobe softdog && echo softdog >{}", softdog_file),
+                           Step::optional});
+}
+
+}  // namespace
+
+const Cluster* running_cluster(const Hosts& hosts) {
+  for (const Host& host : hosts)
+    if (host.cluster && !host.cluster->nodes.empty()) return &*host.cluster;
+  return nullptr;
+}
+
+Step membership_step(const Host& host) {
+  return {host.name, "wait for the membership",
+          "timeout 180 sh -c 'until holdfast --json status | grep -q \"phase.: .member\"; do sleep 1; done' "
+          "||\n{ holdfast status; exit 1; }"};
+}
+
+Result<Plan> plan_hosts(const Hosts& hosts, const Options& options) {
+  Plan plan;
+  RETURN_IF_ERROR(check_identities(hosts, options));
+  RETURN_IF_ERROR(compare_hosts(hosts, &plan));
+  HOLDFAST_TRY(const auto addresses, choose_addresses(hosts, options));
+  if (addresses.begin()->second.size() == 1)
+    plan.notes.emplace_back(
+        "The cluster has only one network. Add a second network with: holdfast network add");
+  for (const Host& host : hosts) {
+    for (const auto& [network, address] : addresses.at(host.name))
+      if (is_in(address, host.dynamic_addresses))
+        plan.notes.push_back(fmt::format(
+            "{} has the dynamic address {}. Make sure that this address never changes", host.name, address));
+    plan_firewall(host, addresses, &plan);
+    plan_modules(host, options, &plan);
+  }
+  RETURN_IF_ERROR(plan_logins(hosts, options, &plan));
+  // An interrupted run can leave a node that has not started. The second plan needs its view of the cluster.
+  for (const Host& host : hosts)
+    if (host.configured() && !host.service_active)
+      plan.steps.push_back({host.name, "start holdfastd", "systemctl enable --now holdfastd"});
+  for (const Host& host : hosts)
+    if (host.configured() && !host.cluster) plan.steps.push_back(membership_step(host));
+  return plan;
+}
+
+}  // namespace holdfast::setup

@@ -1,0 +1,228 @@
+#include "frontends/cli/setup/storage.h"
+
+#include "base/system/distribution.h"
+#include "base/text/shell_word.h"
+#include "base/text/wwn.h"
+#include "frontends/cli/setup/networks.h"
+
+namespace holdfast::setup {
+namespace {
+
+constexpr uint16_t iscsi_port = 3260;
+constexpr const char* attach_hint =
+    "Map the LUN to every host on the array, and add --portal ADDRESS. On a host that is already logged in, "
+    "run: iscsiadm -m session --rescan";
+
+std::string address_of(const std::string& portal) {
+  std::string address = portal.substr(0, portal.rfind(':'));
+  std::erase_if(address, [](char c) { return c == '[' || c == ']'; });
+  return address;
+}
+
+std::string port_of(const std::string& portal) {
+  return portal.substr(portal.rfind(':') + 1);
+}
+
+// An array also advertises portals that the host cannot reach. A record for such a portal delays every boot.
+Result<IscsiPaths> paths_to(const Host& host, const std::string& target, const Options& options, Plan* plan) {
+  IscsiPaths paths;
+  for (const auto& [path, tag] : host.iscsi.offered) {
+    if (path.target != target) continue;
+    if (is_in(path.portal, options.portals) || network_towards(host, address_of(path.portal)) != nullptr)
+      paths[path] = tag;
+    else if (!host.iscsi.sessions.contains(path))
+      plan->notes.push_back(
+          fmt::format("{0} skips portal {1}, which is outside its subnets. To use it, add: --portal {1}",
+                      host.name, path.portal));
+  }
+  if (!host.iscsi.discovery_error.empty())
+    for (const auto& portal : options.portals) paths.insert({{target, portal}, ""});
+  if (!paths.empty()) return paths;
+  return refusal(
+      fmt::format("Cannot log in to {}: the array does not offer this target to {}", target, host.name),
+      fmt::format("Check the name, and add {} to the access list of the array", host.facts.initiator));
+}
+
+void plan_login(const Host& host, const IscsiPath& path, const std::string& tag, bool chap, Plan* plan) {
+  const auto record = host.iscsi.records.find(path);
+  const bool is_new = record == host.iscsi.records.end();
+  const std::string group = is_new && !tag.empty() ? "," + tag : "";
+  const std::string iscsiadm =
+      fmt::format("iscsiadm -m node -T {} -p {}", shell_word(path.target), shell_word(path.portal + group));
+  constexpr const char* at_boot = "-o update -n node.startup -v automatic";
+  if (!is_new && !record->second)
+    plan->notes.push_back(fmt::format("{} has an iSCSI record that does not log in at boot. Run there: {} {}",
+                                      host.name, iscsiadm, at_boot));
+  if (host.iscsi.sessions.contains(path)) return;
+  Step step{host.name, "log in to " + path.portal, fmt::format("record() {{ {} \"$@\"; }}\n", iscsiadm)};
+  if (is_new) step.command += "record -o new && ";
+  if (is_new && chap) {  // iscsiadm accepts a secret only as an argument, which every user could see.
+    const std::string file = fmt::format("{}/{},{}{}", path.target, address_of(path.portal),
+                                         port_of(path.portal), group.empty() ? "" : group + "/default");
+    step.command +=
+        fmt::format("cat >>\"$(find /etc/iscsi /var/lib/iscsi -type f -path {} 2>/dev/null)\" &&\n",
+                    shell_word("*/nodes/" + file));
+    step.kind = Step::reads_chap;
+  }
+  // A repeat would not correct a record with a wrong secret, so a failure removes the new record.
+  step.command +=
+      is_new ? fmt::format("record {} && record --login || {{ record -o delete; exit 1; }}\n", at_boot)
+             : "record --login && ";
+  step.command += "record --rescan && udevadm settle";
+  plan->steps.push_back(std::move(step));
+}
+
+bool is_cluster_disk(const Disk& disk) {
+  return disk.use == "quorum" || disk.use == "resource";
+}
+
+Status plan_maps(const Host& host, const std::set<std::string>& identities, Plan* plan) {
+  bool active = host.multipath_active;
+  for (const auto& identity : identities) {
+    if (!host.disks.contains(identity))
+      return refusal(
+          fmt::format("Cannot add {}: the host does not see the cluster's disk {}", host.name, identity),
+          attach_hint);
+    const Disk& disk = host.disks.at(identity);
+    if (!disk.device.starts_with("/dev/sd") || is_cluster_disk(disk) || disk.use == "host" ||
+        (!active && disk.paths < 2))
+      continue;
+    // In any other mode than "strict", multipathd would also take disks that were not chosen.
+    if (!active && !host.multipath_strict)
+      return refusal(fmt::format("Cannot use the {} paths of {} to disk {}: multipathd does not run",
+                                 disk.paths, host.name, identity),
+                     fmt::format("Run '{}' there, and set 'find_multipaths strict' in /etc/multipath.conf",
+                                 install_command("multipath")));
+    if (!std::exchange(active, true))
+      plan->steps.push_back({host.name, "start multipathd", "systemctl enable --now multipathd"});
+    plan->steps.push_back(
+        {host.name, "add a disk to multipath",
+         fmt::format("multipath -a {0} && multipath {0} && udevadm settle",
+                     shell_word(identity.starts_with("naa.") ? "3" + identity.substr(4) : disk.device))});
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<std::string> parse_portal(const std::string& text) {
+  if (check_ip_address(text)) return host_port(text, iscsi_port);
+  const auto port = to_number<uint16_t>(port_of(text));
+  if (port && check_ip_address(address_of(text))) return host_port(address_of(text), *port);
+  return refusal("Cannot use the portal: expected an IP address with an optional port",
+                 "Write for example: --portal 198.51.100.10:3260");
+}
+
+Result<std::string> chap_settings(const std::string& text) {
+  constexpr const char* hint =
+      "Write the lines username=USER and password=SECRET. For mutual CHAP, add username_in and password_in";
+  std::set<std::string> missing{"username", "password", "username_in", "password_in"};
+  std::string settings = "node.session.auth.authmethod = CHAP\n";
+  for (const auto& line : split(text, '\n')) {
+    if (trim(line).empty()) continue;
+    const size_t equals = line.find('=');
+    const std::string name = trim(line.substr(0, equals));
+    const std::string value = equals == std::string::npos ? "" : trim(line.substr(equals + 1));
+    if (value.empty() || missing.erase(name) == 0)
+      return refusal("Cannot read the CHAP file: a setting is unknown, empty or repeated", hint);
+    settings += fmt::format("node.session.auth.{} = {}\n", name, value);
+  }
+  if (missing.empty() || missing == std::set<std::string>{"username_in", "password_in"}) return settings;
+  return refusal("Cannot read the CHAP file: a user name or password is missing", hint);
+}
+
+std::set<std::string> offered_targets(const Hosts& hosts) {
+  std::set<std::string> targets;
+  for (const Host& host : hosts)
+    for (const auto& [path, tag] : host.iscsi.offered) targets.insert(path.target);
+  return targets;
+}
+
+Status plan_logins(const Hosts& hosts, const Options& options, Plan* plan) {
+  if (options.portals.empty()) return {};
+  const bool named = !options.targets.empty();
+  const auto targets =
+      named ? std::set(options.targets.begin(), options.targets.end()) : offered_targets(hosts);
+  if (!named && targets.size() > 1)
+    return refusal(fmt::format("Cannot choose a target: the array offers {}", join(targets)),
+                   "Add --target NAME for each target of the cluster");
+  for (const Host& host : hosts) {
+    const Iscsi& iscsi = host.iscsi;
+    if (!iscsi.error.empty())
+      return refusal(fmt::format("Cannot list the iSCSI records of {}: {}", host.name, iscsi.error),
+                     "Run there: " + install_command("iscsi-initiator"));
+    if (!named && (targets.empty() || !iscsi.discovery_error.empty()))
+      return refusal(
+          with_reason(fmt::format("Cannot find a target for {} at {}", host.name, join(options.portals)),
+                      iscsi.discovery_error),
+          fmt::format("Check the address, and add {} to the access list of the array. If the discovery needs "
+                      "a login, add --target NAME",
+                      host.facts.initiator));
+    for (const auto& target : targets) {
+      HOLDFAST_TRY(const auto paths, paths_to(host, target, options, plan));
+      for (const auto& [path, tag] : paths) plan_login(host, path, tag, !options.chap_file.empty(), plan);
+    }
+  }
+  return {};
+}
+
+Disks shared_disks(const Hosts& hosts) {
+  Disks shared = hosts.front().disks;
+  for (const Host& host : hosts) {
+    std::erase_if(shared, [&](const auto& entry) {
+      return !host.disks.contains(entry.first) || host.disks.at(entry.first).use == "host";
+    });
+    for (auto& [identity, disk] : shared) {
+      const Disk& view = host.disks.at(identity);
+      const std::string suffix = view.suffix.size() > disk.suffix.size() ? view.suffix : disk.suffix;
+      if (disk.empty || is_cluster_disk(view)) disk = view;
+      disk.suffix = suffix;
+    }
+  }
+  return shared;
+}
+
+std::string contents_text(const Disk& disk) {
+  if (disk.empty) return "empty";
+  if (is_cluster_disk(disk)) return "in use by the cluster";
+  return disk.contents.empty() ? "unreadable" : disk.contents;
+}
+
+Result<std::string> find_disk(const Hosts& hosts, const std::string& text) {
+  std::set<std::string> all;
+  for (const Host& host : hosts)
+    for (const auto& [identity, disk] : host.disks) all.insert(identity);
+  auto identity = disk::match_disk(text, all);
+  if (!identity)
+    return refusal(identity.error().message, "List the disks of a host with: holdfast disk list --local");
+  for (const Host& host : hosts) {
+    if (!host.disks.contains(*identity))
+      return refusal(fmt::format("Cannot use disk {}: {} does not see the disk", *identity, host.name),
+                     attach_hint);
+    if (host.disks.at(*identity).use == "host")
+      return refusal(fmt::format("Cannot use disk {}: {} has a mount, volume or array on the disk", *identity,
+                                 host.name),
+                     "Show its use on that host with: lsblk");
+  }
+  return identity;
+}
+
+Status plan_multipath(const Hosts& hosts, std::set<std::string> chosen, Plan* plan) {
+  Hosts members = hosts;
+  std::erase_if(members, [](const Host& host) { return !host.cluster; });
+  if (!members.empty())
+    for (const auto& [identity, disk] : shared_disks(members))
+      if (is_cluster_disk(disk)) chosen.insert(identity);
+  for (const Host& host : hosts) RETURN_IF_ERROR(plan_maps(host, chosen, plan));
+  for (const auto& identity : chosen) {
+    const auto paths = [&](const Host& host) { return host.disks.at(identity).paths; };
+    const auto [least, most] = std::ranges::minmax_element(hosts, {}, paths);
+    if (paths(*least) < paths(*most))
+      plan->notes.push_back(
+          fmt::format("{} has fewer paths to disk {} than {}. For iSCSI, repeat setup with: --portal ADDRESS",
+                      least->name, identity, most->name));
+  }
+  return {};
+}
+
+}  // namespace holdfast::setup

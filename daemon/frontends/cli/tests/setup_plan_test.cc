@@ -1,0 +1,214 @@
+// Tests the plans of `holdfast setup`. tests/lab/test_setup.py runs them.
+#include <gmock/gmock.h>
+
+#include "frontends/cli/setup/storage.h"
+
+namespace holdfast::setup {
+namespace {
+
+using testing::AllOf;
+using testing::HasSubstr;
+using testing::Not;
+using testing::StartsWith;
+
+class SetupPlan : public testing::Test {
+ protected:
+  SetupPlan() {
+    add_host();
+    add_host();
+    options.quorum_disk = "aaaaaa";
+    options.data_disks = {"bbbbbb"};
+  }
+
+  Host& add_host() {
+    Host& host = hosts.emplace_back();
+    const std::string number = std::to_string(hosts.size());
+    options.hosts.push_back(host.name = host.boot_id = "n" + number);
+    host.facts.free_bytes = 1 << 30;
+    host.facts.networks = {{"lan", "2001:db8::" + number, 64, 1500},
+                           {"lan", "192.0.2." + number, 24, 1500},
+                           {"san", "198.51.100." + number, 24, 1500},
+                           {"docker0", "172.17.0.1", 16, 1500}};
+    host.facts.module = host.watchdog_exists = host.multipath_active = true;
+    for (const auto& identity : {quorum, data, spare})
+      host.disks[identity] = {"", "/dev/sdx", "unused", "", 1 << 30, 2, true};
+    host.iscsi.offered[path] = "1";
+    return host;
+  }
+
+  void finish_cluster() {
+    Cluster cluster{{}, {"node:n1", "node:n2", quorum}, {}, {"n1", "n2"}};
+    for (const Host& host : hosts)
+      cluster.nodes[host.name] = {{"a", host.facts.networks[1].address},
+                                  {"b", host.facts.networks[2].address}};
+    for (Host& host : hosts) {
+      host.cluster = cluster;
+      host.cluster_id = host.facts.cluster = "prod";
+      host.node_name = host.name;
+      host.watchdog = "/dev/watchdog";
+      host.protection = {"watchdog", "write-gate"};
+      host.service_active = host.service_enabled = true;
+      host.disks[quorum] = {"", "/dev/dm-0", "quorum", "", 1 << 30, 2, false};
+      host.disks[data].device = "/dev/dm-1";
+    }
+  }
+
+  static std::string text(const Result<Plan>& plan) {
+    if (!plan) return "refused: " + plan.error().text();
+    std::string out;
+    for (const Step& step : plan->steps) out += step.host + "# " + step.command + "\n";
+    for (const auto& note : plan->notes) out += "note: " + note + "\n";
+    return out;
+  }
+  std::string first() const { return text(plan_hosts(hosts, options)); }
+  std::string second() const { return text(plan_cluster(hosts, options)); }
+  static auto refused(const char* cause) { return AllOf(StartsWith("refused"), HasSubstr(cause)); }
+  static auto only_note(const char* part) { return AllOf(StartsWith("note"), HasSubstr(part)); }
+
+  const std::string quorum = "naa.5000000000aaaaaa", data = "naa.5000000000bbbbbb",
+                    spare = "naa.5000000000cccccc";
+  const IscsiPath path{"iqn.x:a", "198.51.100.10:3260"};
+  Hosts hosts;
+  Options options;
+};
+
+TEST_F(SetupPlan, TwoHostsGetAllStepsInOrder) {
+  const std::string plan = second();
+  size_t at = 0;
+  for (const char* part : {"n2# multipath -a 35000000000bbbbbb",
+                           "--node n1 --address lan=192.0.2.1 --address san=198.51.100.1 \\", "/dev/watchdog",
+                           "n1# systemctl enable", "n1# holdfast node add n2", "n2# holdfast cluster join -",
+                           "--disk naa.5000000000bbbbbb", "n1=passed n2=passed",
+                           "quorum set node:n1 node:n2 naa.5000000000aaaaaa"})
+    ASSERT_NE(at = plan.find(part, at), std::string::npos) << part << "\n" << plan;
+  EXPECT_THAT(plan, Not(HasSubstr("cccccc")));
+}
+
+TEST_F(SetupPlan, ThreeHostsNeedNoQuorumDisk) {
+  add_host();
+  options.quorum_disk.clear();
+  EXPECT_THAT(second(),
+              AllOf(HasSubstr("--quorum node:n1"), HasSubstr("quorum set node:n1 node:n2 node:n3 --yes")));
+}
+
+TEST_F(SetupPlan, AFinishedClusterNeedsNothing) {
+  finish_cluster();
+  EXPECT_EQ(first() + second(), "");
+  options = {.hosts = options.hosts};
+  EXPECT_EQ(first() + second(), "");
+}
+
+TEST_F(SetupPlan, NeverChoosesADisk) {
+  options.data_disks.clear();
+  EXPECT_THAT(second(), refused("--data-disk"));
+  options.quorum_disk.clear();
+  EXPECT_THAT(second(), refused("--quorum-disk"));
+}
+
+TEST_F(SetupPlan, WritesOnlyToDisksThatAreEmptyOnEveryHost) {
+  hosts[1].disks[data].empty = false;
+  EXPECT_THAT(second(), refused("unreadable"));
+  options.data_disks.push_back(spare);
+  EXPECT_THAT(second(), HasSubstr("--disk " + spare));
+  options.data_disks.push_back(quorum);
+  EXPECT_THAT(second(), refused("is the quorum disk"));
+  hosts[0].disks[quorum].empty = false;
+  EXPECT_THAT(second(), refused("not empty"));
+  hosts[1].disks.erase(quorum);
+  EXPECT_THAT(second(), refused("n2 does not see"));
+}
+
+TEST_F(SetupPlan, ASuffixIsUniqueAmongTheDisksOfAllHosts) {
+  hosts[1].disks["naa.5000000001aaaaaa"] = {};
+  EXPECT_THAT(second(), refused("several disks"));
+}
+
+TEST_F(SetupPlan, LogsInOnlyToChosenTargetsAndNearPortals) {
+  options.portals = {path.portal};
+  hosts[0].iscsi.offered[{"iqn.x:other", path.portal}] = "1";
+  hosts[0].iscsi.offered[{path.target, "203.0.113.1:3260"}] = "1";
+  EXPECT_THAT(first(), refused("--target"));
+  options.targets = {path.target};
+  EXPECT_THAT(first(), AllOf(HasSubstr("-T iqn.x:a"), Not(HasSubstr("other")), Not(HasSubstr("-p 203")),
+                             HasSubstr("skips portal 203")));
+}
+
+TEST_F(SetupPlan, KeepsExistingRecords) {
+  options.portals = {path.portal};
+  options.chap_file = "-";
+  for (Host& host : hosts) host.iscsi.records[path] = false;
+  EXPECT_THAT(first(), AllOf(HasSubstr("record --login"), Not(HasSubstr("record -o")), Not(HasSubstr(">>"))));
+  for (Host& host : hosts) host.iscsi.sessions[path] = "1";
+  EXPECT_THAT(first(), only_note("does not log in at boot"));
+}
+
+TEST_F(SetupPlan, StartsMultipathOnlyIfItTakesNoOtherDisk) {
+  hosts[1].multipath_active = false;
+  EXPECT_THAT(second(), refused("find_multipaths strict"));
+  hosts[1].multipath_strict = true;
+  EXPECT_THAT(second(), HasSubstr("n2# systemctl enable --now multipathd"));
+}
+
+TEST_F(SetupPlan, LeavesABusyWatchdogAlone) {
+  hosts[1].watchdog_busy = true;
+  EXPECT_THAT(second(), AllOf(HasSubstr("device = \"\""), HasSubstr("note: No watchdog resets n2")));
+}
+
+TEST_F(SetupPlan, OnlyReportsANecessaryRestart) {
+  finish_cluster();
+  hosts[1].protection.clear();
+  EXPECT_THAT(second(), only_note("systemctl restart holdfastd"));
+}
+
+TEST_F(SetupPlan, OpensOnlyTheZonesOfClusterNetworks) {
+  hosts[1].other_firewall = "nft";
+  EXPECT_THAT(first(), only_note("th dport { 7420, 7422 } accept"));
+  hosts[0].closed_zones = {{"lan", "public"}, {"san", "internal"}};
+  options.networks = {"b=198.51.100.0/24"};
+  EXPECT_THAT(first(), AllOf(HasSubstr("--zone=internal --permanent"), Not(HasSubstr("public")),
+                             Not(HasSubstr("reload"))));
+}
+
+TEST_F(SetupPlan, ANewNodeGetsTheNetworksAndDisksOfTheCluster) {
+  finish_cluster();
+  hosts[1].has_ca_key = true;
+  add_host();
+  EXPECT_THAT(second(),
+              AllOf(HasSubstr("n3# multipath -a 35000000000aaaaaa"), HasSubstr("quorum set"),
+                    HasSubstr("n2# holdfast node add n3 --address a=192.0.2.3 --address b=198.51.100.3\n")));
+  for (const int member : {0, 1}) {
+    hosts[member].cluster->nodes["n3"] = {{"a", "192.0.2.3"}};
+    hosts[member].cluster->witnesses.back() = "witness://elsewhere";
+  }
+  EXPECT_THAT(second(), AllOf(HasSubstr("--renew"), Not(HasSubstr("quorum set"))));
+}
+
+TEST_F(SetupPlan, RefusesWrongHosts) {
+  finish_cluster();
+  hosts[0].facts.initiator = hosts[1].facts.initiator = "iqn.x:clone";
+  EXPECT_THAT(first(), refused("same iSCSI name"));
+  hosts[0].cluster->nodes["n9"] = {};
+  EXPECT_THAT(first(), refused("holdfast setup n1 n2 n9"));
+  hosts[1].service_active = false;
+  EXPECT_THAT(first(), refused("stopped"));
+  hosts[1].cluster_id = "other";
+  EXPECT_THAT(first(), refused("already node"));
+  hosts[1].boot_id = hosts[0].boot_id;
+  EXPECT_THAT(first(), refused("same machine"));
+}
+
+TEST(SetupInput, RejectsBadInputWithoutQuotingSecrets) {
+  EXPECT_EQ(parse_portal("2001:db8::1").value(), "[2001:db8::1]:3260");
+  EXPECT_EQ(parse_portal("[2001:db8::1]:99").value(), "[2001:db8::1]:99");
+  EXPECT_FALSE(parse_portal("192.0.2.1:99999"));
+  EXPECT_THAT(chap_settings("username=u\r\npassword = a=b\n").value(), HasSubstr("auth.password = a=b\n"));
+  for (const char* text : {"hunter2", "password=hunter2", "username=u\npassword=hunter2\npassword_in=x"}) {
+    const auto settings = chap_settings(text);
+    ASSERT_FALSE(settings);
+    EXPECT_THAT(settings.error().text(), Not(HasSubstr("hunter2")));
+  }
+  EXPECT_FALSE(parse_facts("n1", "Welcome\n== host 127\n"));
+}
+
+}  // namespace
+}  // namespace holdfast::setup
