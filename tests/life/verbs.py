@@ -16,6 +16,7 @@ READ_ONLY = {
 BLOCK_DEVICE = "needs a data disk, which only tests/lab has"
 WITHOUT_ACTION = {
     "cluster create": "the rig runs it for each new cluster",
+    "setup": "changes the settings of its hosts, so only tests/lab runs it",
     "witness token": "the rig runs it for each outside witness",
     "witness join": "the rig runs it for each outside witness",
     "witness remove": "runs on a machine outside the cluster",
