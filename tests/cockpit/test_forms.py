@@ -100,7 +100,7 @@ def test_every_template_has_its_form(two, desk):
     page = desk.open()
     page.click("Create a service…")
     templates = json.loads(desk.bus.call("/org/holdfast/Cluster1", "", "Templates")[0])
-    assert sorted(template["name"] for template in templates) == sorted(path.stem for path in desk.bus.templates.iterdir())
+    assert sorted(template["name"] for template in templates) == sorted(path.stem for path in desk.bus.templates.glob("*.toml"))
     for template in templates:
         page.choose("Template", template["name"])
         for parameter in template["parameters"]:

@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from holdfast_lab import config
+from holdfast_lab import config, servers
 from holdfast_lab.cluster import LabCluster
 from test_postgresql import CONFIG, VERSION, sql
 
@@ -50,7 +50,9 @@ def lab_options(product, tmp_path_factory):
 def cluster(lab):
     made = LabCluster.formed(lab)
     first, second = made.nodes
+    servers.allow_ssh(lab)
     for name, text in CONFIG.items():
+        text = text.replace("/srv/db", f"/var/lib/postgresql/{VERSION}")
         lab.each(lambda node: node.put(f"/etc/postgresql/{VERSION}/main/{name}", text))  # noqa: B023
     disks = lab.attach_data()
     second.check(f"echo 1 >/sys/block/{Path(disks[second.name][PRIVATE_LUN]).name}/device/delete")
@@ -101,26 +103,25 @@ def test_postgresql_in_the_browser(cluster, page):
     page.confirm("Create the service", 60)
 
     page.click("Prepare storage… db")
-    page.fill(**{"Copy data from": "/var/lib/postgresql/none"})
     page.click("Preview")
-    page.wait_text("the directory does not exist", "dialog [role=alert]", 60)
-    page.fill(**{"Copy data from": f"/var/lib/postgresql/{VERSION}/main", "Copy data to": "/srv/db/main"})
-    page.click("Preview")
-    page.wait_text("is copied to /srv/db/main", ".preview", 60)
-    page.picture(pictures / "lab-prepare.png")
-    page.confirm("Format empty disks and mount", 240)
+    page.confirm("Format empty disks and prepare", 240)
     page.wait_text("Mounted the new file system on /srv/db", "#news")
 
-    # A second run must neither format the disk nor overwrite the data.
+    # Data on the disk is never overwritten.
+    first.check("mkdir /srv/db/data")
     page.click("Prepare storage… db")
-    page.fill(**{"Copy data from": "/etc/postgresql", "Copy data to": "/srv/db/main"})
+    page.choose("Existing data", f"Move the database of {first.name}, and start the group")
+    page.fill(Clients="10.77.1.0/24")
     page.click("Preview")
-    page.click("Format empty disks and mount")
-    page.wait_text("the destination already exists", "dialog [role=alert]", 120)
-    page.confirm("Cancel")
-
-    page.click("Bring online… db")
-    page.confirm("Bring db online", 120)
+    page.wait_text("/srv/db/data already exists", "dialog [role=alert]", 180)
+    first.check("rmdir /srv/db/data")
+    page.click("Preview")
+    page.wait_text(f"Copy /var/lib/postgresql/{VERSION}/main of {first.name} to /srv/db/data", ".preview", 180)
+    page.wait_text("will be down", ".preview")
+    page.picture(pictures / "lab-prepare.png")
+    page.confirm("Format empty disks and prepare", 600)
+    page.wait_text(f"{second.name} has connected to its virtual IP", "#news")
+    second.check(f"grep '10.77.1.0/24 scram-sha-256' /etc/postgresql/{VERSION}/main/pg_hba.conf")
     assert cluster.owner(first, "db") is first
     sql(first, "CREATE TABLE test AS SELECT 42 AS answer")
 
@@ -149,5 +150,5 @@ def test_postgresql_in_the_browser(cluster, page):
     assert status["groups"] == [] and status["resources"] == []
     for node in cluster.nodes:
         assert node.run(f"pgrep -x postgres || mountpoint -q /srv/db || ip -o addr | grep -F ' {cluster.address}/'").rc != 0
-    assert "PG_VERSION" in config.tool("/sbin/debugfs", "-R", "ls /main", cluster.disk_image)
+    assert "PG_VERSION" in config.tool("/sbin/debugfs", "-R", "ls /data", cluster.disk_image)
     assert page.problems == []

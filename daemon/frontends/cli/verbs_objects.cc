@@ -1,5 +1,6 @@
 #include "check/cluster/drill.h"
 #include "frontends/cli/common/actions.h"
+#include "frontends/cli/prepare/prepare.h"
 #include "frontends/cli/time_option.h"
 #include "frontends/cli/verbs.h"
 #include "model/properties/bounds.h"
@@ -34,6 +35,27 @@ void show(Registry& r, CLI::App* parent, const char* help, int (*list)(Context&,
   auto* v =
       r.verb(parent, "show", "Show the state and all properties, including defaults", show_example, o, one);
   v->add_option("NAME", o->object, fmt::format("Name of the {}", parent->get_name()))->required();
+}
+
+void add_prepare_verb(Registry& r, CLI::App* group) {
+  const auto o = std::make_shared<prepare::Options>();
+  auto* v = r.verb(
+      group, "prepare", "Reserve the disks on this node, create file systems on empty disks, and mount them",
+      "  holdfast group prepare db\n  holdfast group prepare db --move-data Clients=192.0.2.0/24", o,
+      prepare::run);
+  r.here(v);
+  v->add_option("NAME", o->group, "Name of the group")->required();
+  auto* move = v->add_flag("--move-data", o->move_data,
+                           "Also stop PostgreSQL or MariaDB, copy this node's data to the disk, configure "
+                           "all nodes, and start the group");
+  v->add_option("PARAMETER", o->parameters,
+                "Clients=SUBNET lets that subnet log in to PostgreSQL with a password")
+      ->needs(move);
+  v->add_flag("--undo", o->undo, "Return to the data and configuration from before --move-data")
+      ->excludes(move);
+  v->add_flag("--dry-run", o->dry_run, "Check the nodes and show the plan of --move-data or --undo");
+  one_each_time(v->add_option("--ssh", o->ssh, "Set an option of ssh_config(5), such as User=root"))
+      ->option_text("NAME=VALUE");
 }
 
 }  // namespace
@@ -128,9 +150,7 @@ void add_group_verbs(CLI::App* root, Registry& r) {
   v->add_flag("--force", o->force, "Accept the order even if no node can run the group yet");
   change(r, group, "offline", "Stop all resources of a group", "  holdfast group offline web --wait 300", &o,
          group_offline);
-  r.here(change(r, group, "prepare",
-                "Reserve the disks on this node, create file systems on empty disks, and mount them",
-                "  holdfast group prepare db", &o, group_prepare));
+  add_prepare_verb(r, group);
   change(r, group, "restart", "Restart a group on the same node, which applies changed properties",
          "  holdfast group restart web", &o, group_restart);
   v = change(r, group, "move", "Move a group to another node. This leaves no lasting preference",

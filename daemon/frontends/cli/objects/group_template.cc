@@ -5,6 +5,7 @@
 #include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
+#include "frontends/cli/prepare/steps.h"
 #include "model/properties/fields.h"
 #include "ops/input/template.h"
 #include "ops/session/service.h"
@@ -47,6 +48,12 @@ int group_from_template(Context& c, const ChangeOptions& o) {
   const bool has_disk = std::ranges::any_of(fresh->resources, [](const auto& entry) {
     return entry.second.contains(std::string(core::filesystem::MountPoint.name));
   });
+  if (exit_code == exit_ok && !c.json && prepare::has_steps(*from)) {
+    c.out << fmt::format(
+        "  next: On the node that has the data, run: holdfast group prepare {} --move-data\n",
+        shell_word(in_one_line(o.object)));
+    return exit_ok;
+  }
   if (exit_code == exit_ok && !c.json && has_disk)
     c.out << fmt::format("  If the disk is empty, first run: holdfast group prepare {}\n",
                          in_one_line(o.object));

@@ -7,7 +7,7 @@
 #include "base/stable_id.h"
 #include "base/text/shell_word.h"
 #include "base/text/utf8.h"
-#include "frontends/cli/common/actions.h"
+#include "frontends/cli/prepare/prepare.h"
 #include "holdfast/named.h"
 #include "iscsi/block/partitions.h"
 #include "model/properties/fields.h"
@@ -15,16 +15,10 @@
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::cli::prepare {
 namespace {
 
 constexpr Duration probe_timeout = Duration::seconds(30), mkfs_timeout = Duration::seconds(3600);
-
-std::string property_of(const api::ResourceStatus& resource, std::string_view name) {
-  for (const auto& property : resource.properties())
-    if (property.name() == name) return property.list().empty() ? property.value() : join(property.list());
-  return {};
-}
 
 using Resource = api::ResourceStatus;
 
@@ -59,16 +53,6 @@ std::vector<Layer> layers_of(const api::Status& status, const std::string& group
       layers.push_back({&resource, std::move(lower)});
     }
   return layers;
-}
-
-Status send_command(const Context& context, client::Client& client, api::Command::Verb verb,
-                    const std::string& object, const std::string& target = {}) {
-  api::Command command;
-  command.set_verb(verb);
-  command.set_object(object);
-  command.set_target(target);
-  command.set_wait_ms(std::max<uint32_t>(context.wait_seconds, 60) * 1000);
-  return client.command(command, service_timeout).map([](const auto&) {});
 }
 
 // A device name is valid only on the owner, and only while the disk stays online there.
@@ -206,7 +190,35 @@ void print_next_steps(std::ostream& out, const api::Status& status, const std::s
              in_one_line(group));
 }
 
-Status prepare_group(Context& context, client::Client& client, const std::string& name) {
+Status prepare_storage(Context& context, client::Client& client, const std::string& name) {
+  HOLDFAST_TRY(const auto status, client.status(service_timeout));
+  HOLDFAST_TRY(const Json prepared, mount_storage(context, client, name));
+  if (context.json)
+    print_json(context.out, Json{{"group", name}, {"filesystems", prepared}});
+  else if (!prepared.empty())
+    print_next_steps(context.out, status, name, prepared.front()["mount_point"]);
+  return {};
+}
+
+}  // namespace
+
+std::string property_of(const api::ResourceStatus& resource, std::string_view name) {
+  for (const auto& property : resource.properties())
+    if (property.name() == name) return property.list().empty() ? property.value() : join(property.list());
+  return {};
+}
+
+Status send_command(const Context& context, client::Client& client, api::Command::Verb verb,
+                    const std::string& object, const std::string& target) {
+  api::Command command;
+  command.set_verb(verb);
+  command.set_object(object);
+  command.set_target(target);
+  command.set_wait_ms(std::max<uint32_t>(context.wait_seconds, 60) * 1000);
+  return client.command(command, service_timeout).map([](const auto&) {});
+}
+
+Result<Json> mount_storage(Context& context, client::Client& client, const std::string& name) {
   if (!context.environment.is_root()) return fail(ErrorCode::permission, "only root can create file systems");
   HOLDFAST_TRY(const auto status, client.status(service_timeout));
   const auto* group = client::find_named(status.groups(), name);
@@ -247,23 +259,24 @@ Status prepare_group(Context& context, client::Client& client, const std::string
       context.out << fmt::format("Mounted the {} file system on {}\n", created ? "new" : "existing",
                                  in_one_line(point));
   }
-  if (context.json)
-    print_json(context.out, Json{{"group", name}, {"filesystems", prepared}});
-  else if (!prepared.empty())
-    print_next_steps(context.out, status, name, prepared.front()["mount_point"]);
-  return {};
+  return prepared;
 }
 
-}  // namespace
-
-int group_prepare(Context& context, const ChangeOptions& options) {
+int run(Context& context, const Options& options) {
+  const bool has_action = options.move_data || options.undo;
+  if (!has_action && (options.dry_run || !options.ssh.empty()))
+    return report(
+        context,
+        {ErrorCode::invalid_argument, 0, "Cannot use --dry-run or --ssh without --move-data or --undo", ""},
+        exit_usage);
   auto client = connect(context, Whom::here);
   if (!client) return report_service(context, client.error());
-  Status done = prepare_group(context, *client, options.object);
+  Status done =
+      has_action ? move_data(context, *client, options) : prepare_storage(context, *client, options.group);
   if (done) return exit_ok;
   if (done.error().code == ErrorCode::cancelled) return exit_failed;  // confirm() has printed the reason
-  done.error().message = fmt::format("Cannot prepare group '{}': {}", options.object, done.error().message);
+  done.error().message = fmt::format("Cannot prepare group '{}': {}", options.group, done.error().message);
   return report_service(context, done.error());
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::cli::prepare

@@ -1,0 +1,285 @@
+// Orders the steps of `holdfast group prepare --move-data` and `--undo`.
+#include <fcntl.h>
+#include <sys/file.h>
+#include <nlohmann/json.hpp>
+#include <ostream>
+
+#include "base/io/file_io.h"
+#include "base/io/local_socket.h"
+#include "base/stable_id.h"
+#include "base/text/shell_word.h"
+#include "base/text/utf8.h"
+#include "build_config.h"
+#include "frontends/cli/prepare/prepare.h"
+#include "frontends/cli/prepare/steps.h"
+#include "holdfast/named.h"
+#include "iscsi/block/disk.h"
+#include "iscsi/block/disk_size.h"
+#include "model/properties/fields.h"
+#include "netaddr/address.h"
+#include "ops/session/output.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli::prepare {
+namespace {
+
+// PostgreSQL does not start with an invalid subnet in pg_hba.conf.
+Result<std::string> parse_clients(const std::vector<std::string>& parameters) {
+  constexpr std::string_view name = "Clients=";
+  if (parameters.empty()) return std::string();
+  if (parameters.size() == 1 && parameters[0].starts_with(name))
+    if (const auto parts = split(parameters[0].substr(name.size()), '/'); parts.size() == 2) {
+      const auto address = netaddr::Address::parse(parts[0]);
+      const auto prefix = to_number<unsigned>(parts[1]);
+      if (address && prefix && *prefix <= address->prefix_max())
+        return fmt::format("{}/{}", address->to_string(), *prefix);
+    }
+  return fail(ErrorCode::invalid_argument,
+              fmt::format("expected Clients=SUBNET, found '{}'", join(parameters, " ")), 0,
+              "Specify one subnet, such as Clients=192.0.2.0/24");
+}
+
+Result<std::vector<std::string>> possible_nodes(const api::Status& status, const std::string& group) {
+  std::vector<std::string> nodes;
+  for (const auto& node : status.nodes()) {
+    const bool is_excluded = std::ranges::any_of(status.resources(), [&](const auto& r) {
+      return r.group() == group && !r.possible_owners().empty() && !is_in(node.name(), r.possible_owners());
+    });
+    if (!is_excluded)
+      nodes.insert(node.name() == status.node_name() ? nodes.begin() : nodes.end(), node.name());
+  }
+  if (is_in(status.node_name(), nodes)) return nodes;
+  return fail(ErrorCode::conflict, "this node is not a possible owner of the group", 0,
+              "Run this command on the node that has the data");
+}
+
+Result<Service> find_service(const api::Status& status, const std::string& group) {
+  if (client::find_named(status.groups(), group) == nullptr)
+    return fail(ErrorCode::not_found, "the group does not exist", 0, "List the groups: holdfast group list");
+  std::map<std::string_view, std::vector<const api::ResourceStatus*>> by_type;
+  for (const auto& resource : status.resources())
+    if (resource.group() == group && !property_of(resource, core::systemd_unit::Unit).ends_with(".timer"))
+      by_type[resource.type()].push_back(&resource);
+  for (const std::string_view type :
+       {core::systemd_unit::type_name, core::filesystem::type_name, core::ip_address::type_name})
+    if (by_type[type].size() != 1)
+      return fail(
+          ErrorCode::unsupported,
+          fmt::format("the group needs one resource of type {}, but has {}", type, by_type[type].size()), 0,
+          "Use a group of the template postgresql or mariadb, without further resources");
+  const auto& unit = *by_type[core::systemd_unit::type_name].front();
+  Service service;
+  service.group = group;
+  service.unit = property_of(unit, core::systemd_unit::Unit);
+  service.is_online = unit.state_text() == "Online";
+  service.mount_point =
+      property_of(*by_type[core::filesystem::type_name].front(), core::filesystem::MountPoint);
+  const std::string text =
+      property_of(*by_type[core::ip_address::type_name].front(), core::ip_address::Address);
+  HOLDFAST_TRY(const auto address, netaddr::Address::parse(text.substr(0, text.find_first_of("/%"))));
+  service.address = address.to_string();
+  HOLDFAST_TRY(service.nodes, possible_nodes(status, group));
+  // mount_storage() reports a missing disk.
+  for (const auto* resource : by_type[core::physical_disk::type_name])
+    if (const auto device = disk::find_paths(property_of(*resource, core::physical_disk::Device)))
+      service.disk_bytes = disk::bytes_of(device->node());
+  return service;
+}
+
+class DataMove {
+ public:
+  DataMove(Context& context, client::Client& client, const Options& options, const Service& service,
+           const Steps& steps)
+      : context_(context), client_(client), options_(options), service_(service), steps_(steps) {}
+
+  Status move(const std::string& clients) {
+    RETURN_IF_ERROR(check_group());
+    HOLDFAST_TRY(const auto data_plan, check_nodes());
+    RETURN_IF_ERROR(show_and_ask(
+        plan_of_move(data_plan, clients),
+        service_.is_online
+            ? fmt::format("{} keeps running on {}", service_.unit, local())
+            : service_.unit + " will be down until the data is copied and the group has started"));
+    if (options_.dry_run) return {};
+    RETURN_IF_ERROR(check_group());
+    HOLDFAST_TRY(result_["filesystems"], mount_storage(context_, client_, service_.group));
+    // The contents and the exact free space of the disk are known only now, still before the outage.
+    RETURN_IF_ERROR(steps_.run(local(), "check", "0"));
+    say(fmt::format("To return to the original data and configuration, run: holdfast group prepare {} --undo",
+                    shell_word(service_.group)));
+    auto port = switch_over();
+    if (!port) {
+      if (!service_.is_online)
+        append_item(port.error().hint, ". ",
+                    "The service may be down until you repeat the command, or use --undo");
+      return fail(port.error());
+    }
+    RETURN_IF_ERROR(steps_.run(service_.nodes.back(), "probe", *port));
+    result_["tested_from"] = service_.nodes.back();
+    say(fmt::format("Connected from {} to {}, port {}", service_.nodes.back(), service_.address, *port));
+    say(fmt::format("Group '{}' is online on {}", service_.group, local()));
+    return {};
+  }
+
+  Status undo() {
+    HOLDFAST_TRY(auto reports, steps_.run_everywhere("check_undo"));
+    std::vector<std::string> plan{fmt::format("Take group '{}' offline.", service_.group)};
+    for (auto& values : reports)
+      if (values.contains("plan")) plan.push_back(values["plan"]);
+    if (plan.size() == 1) return fail(ErrorCode::not_found, "no node has changes of --move-data to undo");
+    plan.emplace_back("Start the service on the nodes where it ran before.");
+    RETURN_IF_ERROR(show_and_ask(
+        plan,
+        "The service returns to its old data. All changes since the copy stay only on the shared disk"));
+    if (options_.dry_run) return {};
+    RETURN_IF_ERROR(send_command(context_, client_, api::Command::GROUP_OFFLINE, service_.group));
+    RETURN_IF_ERROR(steps_.run_everywhere("restore"));
+    RETURN_IF_ERROR(steps_.run_everywhere("restart"));
+    say(fmt::format("{} uses its original data again. Group '{}' is offline, and its disk keeps its contents",
+                    service_.unit, service_.group));
+    return {};
+  }
+
+  const Json& result() const { return result_; }
+
+ private:
+  const std::string& local() const { return service_.nodes.front(); }
+
+  void say(const std::string& text) {
+    if (!context_.json) context_.out << in_one_line(text) << std::endl;
+  }
+
+  // Holdfast must neither start nor move the service during the steps.
+  Status check_group() {
+    HOLDFAST_TRY(const auto status, client_.status(service_timeout));
+    HOLDFAST_TRY(const auto current, find_service(status, service_.group));
+    const auto& group = *client::find_named(status.groups(), service_.group);
+    if (current.is_online != service_.is_online || current.mount_point != service_.mount_point)
+      return fail(ErrorCode::conflict, "the group has changed since the question", 0, "Repeat the command");
+    if (group.maintenance())
+      return fail(
+          ErrorCode::busy, "the group is in maintenance", 0,
+          fmt::format("Run: holdfast cluster maintenance {} --off", shell_word("group:" + group.name())));
+    if (group.state_text() == "Offline") return {};
+    if (group.state_text() != "Online" && group.state_text() != "PartialOnline")
+      return fail(ErrorCode::busy, "the state of the group is " + group.state_text(), 0,
+                  "First run: holdfast group offline " + shell_word(group.name()));
+    if (group.owner() == local()) return {};
+    return fail(ErrorCode::busy, "the group runs on " + group.owner(), 0,
+                service_.is_online ? "Run this command on " + group.owner()
+                                   : "First run: holdfast group offline " + shell_word(group.name()));
+  }
+
+  // Returns the line of the plan that describes the data.
+  Result<std::string> check_nodes() {
+    HOLDFAST_TRY(auto reports, steps_.run_everywhere("check", std::to_string(service_.disk_bytes)));
+    for (size_t i = 1; i < reports.size(); ++i)
+      for (const auto& [key, subject, hint] :
+           {std::tuple{"ids", "user and group ids",
+                       "Change the ids as " HOLDFAST_DOC_DIR "/troubleshooting/README.md describes"},
+            std::tuple{"version", "versions", "Install the same version on every node"}})
+        if (reports[i][key] != reports[0][key])
+          return fail(ErrorCode::conflict,
+                      fmt::format("the {} differ: {} on {}, but {} on {}", subject, reports[0][key], local(),
+                                  reports[i][key], service_.nodes[i]),
+                      0, hint);
+    return reports[0]["plan"];
+  }
+
+  std::vector<std::string> plan_of_move(const std::string& data_plan, const std::string& clients) const {
+    std::vector<std::string> plan;
+    if (service_.is_online)
+      plan = {fmt::format("Stop {} on the other nodes, and keep it from starting at boot.", service_.unit)};
+    else
+      plan = {
+          fmt::format("Mount the shared disk on {}. Format it first if it is empty.", service_.mount_point),
+          fmt::format("Stop {} on {}, and keep it from starting at boot.", service_.unit,
+                      join(service_.nodes)),
+          data_plan};
+    plan.push_back(fmt::format("Configure each node to use the shared data, and to listen on {} too.",
+                               service_.address));
+    if (!clients.empty()) plan.push_back(fmt::format("Let clients in {} log in with a password.", clients));
+    plan.push_back(fmt::format("Bring the group online, and connect to it from {}.", service_.nodes.back()));
+    return plan;
+  }
+
+  Status show_and_ask(const std::vector<std::string>& plan, const std::string& consequence) {
+    result_ = {
+        {"group", service_.group}, {"plan", plan}, {"consequence", consequence}, {"warnings", Json::array()}};
+    say("Plan:");
+    for (size_t i = 0; i < plan.size(); ++i) say(fmt::format("  {}. {}", i + 1, plan[i]));
+    if (options_.dry_run || context_.yes) say(consequence);
+    if (options_.dry_run)
+      say("Dry run: nothing was changed");
+    else if (confirm(context_, consequence) != exit_ok)
+      return fail(ErrorCode::cancelled, "not confirmed");
+    return {};
+  }
+
+  // Returns the port of the service.
+  Result<std::string> switch_over() {
+    // This node stops last, which shortens the outage.
+    for (auto node = service_.nodes.rbegin(); node != service_.nodes.rend(); ++node)
+      RETURN_IF_ERROR(steps_.run(*node, "stop"));
+    if (!service_.is_online) {
+      say(fmt::format("Stopped {}. Preparing the data on {}", service_.unit, service_.mount_point));
+      RETURN_IF_ERROR(steps_.run(local(), "copy"));
+    }
+    // This node is first, so no other node can use the copy while this node can still use the original.
+    HOLDFAST_TRY(auto reports, steps_.run_everywhere("configure"));
+    say(fmt::format("Configured {}. Each node keeps its previous files in {}", join(service_.nodes),
+                    reports[0]["saved"]));
+    for (size_t i = 1; i < reports.size(); ++i) {
+      if (reports[i]["config"] == reports[0]["config"]) continue;
+      const auto text = fmt::format(
+          "The configuration files of {} and {} differ, so clients may fail after a failover. List the files "
+          "with: holdfast group drill {}",
+          local(), service_.nodes[i], shell_word(service_.group));
+      result_["warnings"].push_back(text);
+      if (!context_.json) print_warning(context_, text);
+    }
+    RETURN_IF_ERROR(send_command(context_, client_, api::Command::GROUP_ONLINE, service_.group));
+    HOLDFAST_TRY(const auto status, client_.overview(service_timeout));
+    if (const auto* group = client::find_named(status.groups(), service_.group);
+        group == nullptr || group->owner() != local())
+      return fail(ErrorCode::conflict, "the group has left this node during its start", 0,
+                  "Show the cause with: holdfast why group " + shell_word(service_.group));
+    return reports[0]["port"];
+  }
+
+  Context& context_;
+  client::Client& client_;
+  const Options& options_;
+  const Service& service_;
+  const Steps& steps_;
+  Json result_;
+};
+
+}  // namespace
+
+Status move_data(Context& context, client::Client& client, const Options& options) {
+  if (!context.environment.is_root())
+    return fail(ErrorCode::permission, "only root can move the data of a service");
+  HOLDFAST_TRY(const auto clients, parse_clients(options.parameters));
+  HOLDFAST_TRY(const auto status, client.status(service_timeout));
+  HOLDFAST_TRY(const auto service, find_service(status, options.group));
+
+  const std::string lock_path = fmt::format("/run/holdfast-prepare-{}.lock", stable_id(options.group));
+  const Descriptor lock(open(lock_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  if (lock.get() < 0) return file_error("open", lock_path);
+  if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
+    return fail(ErrorCode::busy, "another command is preparing the group", 0,
+                "Wait until that command has finished");
+
+  const Remote remote(context, options.ssh);
+  Steps steps(context, remote, service, clients);
+  RETURN_IF_ERROR(steps.load());
+  for (size_t i = 1; i < service.nodes.size(); ++i)
+    RETURN_IF_ERROR(remote.check(service.nodes[i], status.cluster_id()));
+  DataMove operation(context, client, options, service, steps);
+  RETURN_IF_ERROR(options.undo ? operation.undo() : operation.move(clients));
+  if (context.json) print_json(context.out, operation.result());
+  return {};
+}
+
+}  // namespace holdfast::cli::prepare
