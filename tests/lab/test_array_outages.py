@@ -9,12 +9,12 @@ from manual import MANUAL_CLUSTER, MANUAL_SETUP, PINGS, Reader
 
 LAB = {"nodes": 2, "servers": True, "storage_nets": ("front", "back"), "luns": (64, 512), "node_memory": 1536}
 UNIT = f"postgresql@{config.POSTGRESQL}-main"
-GUIDES = {
-    "first-cluster.md": (PINGS,),
-    MANUAL_SETUP: MANUAL_CLUSTER,
-    "storage.md": ("Pauses of the array",),
-    "postgresql.md": ("Prepare the nodes", "Move the data to the shared disk"),
-}
+GUIDES = (
+    ("first-cluster.md", (PINGS,)),
+    (MANUAL_SETUP, MANUAL_CLUSTER),
+    ("storage.md", ("Pauses of the array",)),
+    (MANUAL_SETUP, ("Prepare the nodes for PostgreSQL", "Move PostgreSQL to the shared disk")),
+)
 #: Seconds that the status may lag behind an emulated machine.
 STATUS_DELAY = 20
 
@@ -24,7 +24,7 @@ def cluster(lab, deb):
     for node in lab.nodes:
         node.put(f"/root/{deb.name}", deb)
     reader = Reader(lab)
-    for page, sections in GUIDES.items():
+    for page, sections in GUIDES:
         for section in sections:
             reader.follow(page, section)
             if section == "Create the cluster":  # On a busy host, frequent heartbeats leave an emulated machine no time for its services.

@@ -1,5 +1,6 @@
 """Follows the guides with the Debian package, on servers that have Debian's defaults and keep their root file system."""
 import pytest
+from holdfast_lab import servers
 from manual import MANUAL_CLUSTER, MANUAL_SETUP, PINGS, Reader
 
 LAB = {"nodes": 2, "servers": True, "storage_nets": ("front", "back"), "luns": (64, 512, 384, 96, 96), "node_memory": 1536}
@@ -12,6 +13,7 @@ def reader(lab, deb):
     for node in lab.nodes:
         node.put(f"/root/{deb.name}", deb)
         node.check("grep -x 'node.startup = manual' /etc/iscsi/iscsid.conf && test ! -e /etc/multipath.conf")
+    servers.allow_ssh(lab)
     made = Reader(lab)
     made.follow("first-cluster.md", PINGS)
     for section in (*MANUAL_CLUSTER, "Test the fencing", "Test a power cut"):

@@ -62,7 +62,7 @@ def kill_after(node, program, arguments):
 @pytest.fixture(scope="module")
 def nodes(lab):
     servers.allow_ssh(lab)
-    LabCluster.formed(lab, heartbeat_timeout_ms=20000)
+    LabCluster.formed(lab, heartbeat_timeout_ms=9000)
     first = lab.nodes[0]
     disks = lab.attach_data()[first.name]
     lab.each(lambda node: run(node, f"systemctl enable postgresql mariadb && systemctl start {UNIT} mariadb"))

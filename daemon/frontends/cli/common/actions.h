@@ -48,7 +48,6 @@ int group_set(Context&, const ChangeOptions&);
 int group_online(Context&, const ChangeOptions&);
 int group_offline(Context&, const ChangeOptions&);
 int group_restart(Context&, const ChangeOptions&);
-int group_prepare(Context&, const ChangeOptions&);
 int group_move(Context&, const ChangeOptions&);
 int resource_create(Context&, const ChangeOptions&);
 int resource_delete(Context&, const ChangeOptions&);
