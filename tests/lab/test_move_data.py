@@ -62,9 +62,9 @@ def kill_after(node, program, arguments):
 @pytest.fixture(scope="module")
 def nodes(lab):
     servers.allow_ssh(lab)
+    disks = lab.attach_data(replacement_timeout=120)[lab.nodes[0].name]
     LabCluster.formed(lab, heartbeat_timeout_ms=9000)
     first = lab.nodes[0]
-    disks = lab.attach_data()[first.name]
     lab.each(lambda node: run(node, f"systemctl enable postgresql mariadb && systemctl start {UNIT} mariadb"))
     psql(first, "CREATE USER app PASSWORD 'secret'; CREATE TABLE test AS SELECT 1 AS n; GRANT ALL ON test TO app")
     run(first, "mariadb -e \"CREATE DATABASE shop; CREATE TABLE shop.test AS SELECT 1 AS n; GRANT ALL ON shop.* TO app IDENTIFIED BY 'secret'\"")
@@ -103,6 +103,7 @@ def test_refusals_change_nothing(lab, nodes):
 
 def test_interruptions_and_the_way_back(nodes):
     first, second = nodes
+    psql(second, "ALTER SYSTEM SET listen_addresses = '*'")  # This setting stays behind with the standby's data.
     before = [files_in(node, ETC) for node in nodes]
     kill_after(first, "cp", "*.holdfast-copy")
     run(first, "test -d /srv/db/.holdfast-copy && test ! -e /srv/db/data")
@@ -127,10 +128,12 @@ def test_interruptions_and_the_way_back(nodes):
     assert f"Connected from {second.name} to {DB_ADDRESS}" in run(first, f"{PREPARE} db --move-data")
     assert files_in(first, f"{ETC}/pg_hba.conf") == rules
     assert psql(first, "SHOW data_directory") == "/srv/db/data"
+    assert psql(first, "SHOW listen_addresses") == f"localhost,{DB_ADDRESS}"
     assert psql(first, "SELECT sum(n) FROM test") == "6"
     psql(first, "INSERT INTO test VALUES (4)")
 
-    run(second, f"{PREPARE} db --undo")
+    assert "does not have the original data" in refusal(second, "db --undo")
+    run(first, f"{PREPARE} db --undo")
     assert [files_in(node, ETC) for node in nodes] == before
     assert [psql(node, "SHOW data_directory") for node in nodes] == [DATA, DATA]
     assert psql(first, "SELECT sum(n) FROM test") == "6"
@@ -140,11 +143,15 @@ def test_the_shared_data_is_chosen_after_the_way_back(nodes):
     first, second = nodes
     assert "has changed since it was copied" in refusal(first, "db --move-data")
     run(first, f"systemctl stop {UNIT} && mv {DATA} {DATA}.old")
+    for node in nodes:
+        run(node, f"echo \"listen_addresses = ''\" >>{ETC}/postgresql.conf")
     block = "nft 'add table inet test; add chain inet test out { type filter hook output priority 0; }; add rule inet test out tcp dport 5432 drop'"
     with changed(second, block, "nft delete table inet test"):
         assert "does not answer on port 5432" in refusal(first, "db --move-data")
     assert psql(first, "SELECT sum(n) FROM test") == "10"
     assert "no longer exists" in refusal(first, "db --undo")
+    run(first, f"mkdir {DATA}")
+    assert "has no PostgreSQL data" in refusal(first, "db --undo")
 
 
 def test_a_repeat_admits_clients_without_an_outage(nodes):
@@ -159,7 +166,7 @@ def test_a_repeat_admits_clients_without_an_outage(nodes):
     assert run(second, query) == "10"
     run(first, f"holdfast --wait 600 group move db {second.name}")
     assert run(first, query) == "10"
-    assert psql(second, "SHOW listen_addresses") == f"localhost,{DB_ADDRESS}"
+    assert psql(second, "SHOW listen_addresses") == DB_ADDRESS
 
 
 def test_mariadb_refusals(nodes):
@@ -167,6 +174,8 @@ def test_mariadb_refusals(nodes):
     extra = "/etc/mysql/conf.d/extra.cnf"
     for node, change, undo, cause in (
         (first, f"printf '[mysqld]\\nlog_bin = /var/log/mysql/bin\\n' >{extra}", f"rm {extra}", "log-bin is /var/log/mysql/bin"),
+        (first, f"printf '[mysqld]\\nlog-basename = /var/log/db\\n' >{extra}", f"rm {extra}", "log-basename is /var/log/db"),
+        (first, "systemd-run --unit=app -p Requires=mariadb.service sleep infinity", "systemctl stop app", "app.service is running"),
         (first, "mariadb -e \"CREATE TABLE shop.far (n int) DATA DIRECTORY '/var/tmp'\"", "mariadb -e 'DROP TABLE shop.far'", "far.isl"),
         (second, "mariadb -e 'CREATE DATABASE own'", "mariadb -e 'DROP DATABASE own'", "/var/lib/mysql/own"),
     ):

@@ -94,6 +94,18 @@ check_unit() {
   fi
 }
 
+# systemd would stop such a unit with the service, or start the service for it at boot.
+check_dependents() {
+  local other hint="Stop that unit, and remove its dependency on $unit"
+  for other in $(systemctl show -P RequiredBy,BoundBy,UpheldBy,ConsistsOf -- "$unit"); do
+    ! systemctl is-active --quiet -- "$other" || refuse "$other is running and depends on $unit" "$hint"
+  done
+  for other in $(systemctl show -P RequiredBy,BoundBy,UpheldBy,WantedBy -- "$unit"); do
+    [[ $other == *.target || $other == "${unit%@*}.service" || $(systemctl is-enabled -- "$other") != enabled ]] ||
+      refuse "$other would start $unit at boot" "$hint"
+  done
+}
+
 check_stopped() {
   if is_active || is_in_use "$configured"; then
     refuse "a server is running on $configured" "Stop the server, and repeat the command"
@@ -133,7 +145,7 @@ check_existing_copy() {
   local origin=() original=$configured
   [[ ! -f $mount_point/$record ]] || mapfile -t origin <"$mount_point/$record"
   if [[ $configured == "$shared" ]]; then
-    [[ ${origin[0]-} == "$node" ]] || return 0
+    [[ ${origin[0]-} == "$node" && ! -e $saved/switched ]] || return 0
     original=${origin[1]}
   fi
   [[ -e $original ]] || return 0
@@ -184,6 +196,7 @@ step_detect() { if supports_unit; then report supported yes; fi; }
 step_check() {
   read_settings
   check_unit
+  [[ $role == running ]] || check_dependents
   check_mount_point
   check_settings
   [[ $role != source ]] || check_source "$1"
@@ -199,6 +212,7 @@ step_stop() {
   [[ $role != running ]] || return 0
   read_settings
   if [[ $configured != "$shared" ]]; then
+    rm -f "$saved/switched"
     ! is_active || : >"$saved/was-active"
     [[ $role != source ]] || : >"$saved/was-source"
     ln -sfnT -- "$configured" "$saved/original"
@@ -245,6 +259,7 @@ step_configure() {
     refuse "another file overrides the new settings: the service uses $configured and listens on '$listen'" \
       "Remove these settings from the files in $config_dir, and repeat the command"
   fi
+  : >"$saved/switched"
   report port "$port"
   report saved "$saved"
   report config "$(find -L "$config_dir" -type f \( -name '*.conf' -o -name '*.cnf' \) -exec sha256sum {} + | sort | sha256sum)"
@@ -255,22 +270,23 @@ step_probe() {
   local output deadline=$((SECONDS + 30))
   until output=$(probe "$1" 2>&1); do
     ((SECONDS < deadline)) || refuse "the group is online, but $address does not answer on port $1: $output" \
-      "Open TCP port $1 in the firewall of every node, and repeat the command"
+      "Open TCP port $1 in the firewall of every node. If the address is new, restart the group. Then repeat the command"
     sleep 1
   done
 }
 
 # Changes nothing.
 step_check_undo() {
-  if [[ -L $saved/original ]]; then
-    [[ -d $saved/original || ! -e $saved/was-source ]] ||
-      refuse "the original data directory $(readlink "$saved/original") no longer exists" "Restore that directory first"
-    report plan "Return $unit on $node to $(readlink "$saved/original") and to its saved configuration."
-  else
-    read_settings
-    ! is_within "$configured" "$mount_point" ||
-      refuse "$saved has no record of an earlier data directory" "Change the configuration of $unit by hand"
+  local original=
+  [[ ! -L $saved/original ]] || original=$(readlink "$saved/original")
+  read_settings
+  if [[ -e $saved/was-source && -n $original ]]; then
+    [[ -d $original ]] || refuse "the original data directory $original no longer exists" "Restore that directory first"
+    configured=$original check_data
+  elif [[ $role == running || ($role == source && $configured == "$shared") ]]; then
+    refuse "this node does not have the original data" "Run the command on the node from which the data was copied"
   fi
+  [[ -z $original ]] || report plan "Return $unit on $node to $original and to its saved configuration."
 }
 
 step_restore() {

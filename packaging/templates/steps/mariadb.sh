@@ -40,7 +40,7 @@ check_settings() {
   done
   # An absolute path does not follow datadir, even if it leads into the current data directory.
   for name in innodb-{data-home-dir,data-file-path,log-group-home-dir,undo-directory} aria-log-dir-path {log-bin,relay-log}{,-index} \
-    {master,relay-log}-info-file log-tc rocksdb-{datadir,wal-dir}; do
+    {master,relay-log}-info-file log-{basename,tc} rocksdb-{datadir,wal-dir}; do
     value=$(setting "$name" '')
     [[ $value != @(/*|*\;/*|*..*) ]] || is_within "$value" "$shared" ||
       refuse "$name is $value, which would stay outside the shared data directory" "Move these files into the data directory, and set a relative path"
@@ -51,7 +51,7 @@ check_settings() {
 
 check_data() {
   local found
-  [[ -d $configured/mysql ]] || refuse "$configured has no MariaDB data" "Correct datadir in $config_dir"
+  [[ -d $configured/mysql ]] || refuse "$configured has no MariaDB data" "Restore the data, or correct datadir in $config_dir"
   # An .isl file belongs to a table with DATA DIRECTORY. An .index file lists binary logs.
   found=$(find "$configured" -ignore_readdir_race -type f \( -name '*.isl' -o \( -name '*.index' -exec grep -q '^/' {} \; \) \) -print -quit)
   [[ -z $found ]] ||

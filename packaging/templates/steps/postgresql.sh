@@ -18,7 +18,12 @@ read_settings() {
   config_dir=/etc/postgresql/$version/${instance#*-}
   [[ -f $config_dir/postgresql.conf && -x /usr/lib/postgresql/$version/bin/postgres ]] ||
     refuse "the PostgreSQL cluster $instance is not installed" "Compare the Version and Cluster of the group with the output of: pg_lsclusters"
-  settings=$(pg_conftool "$version" "${instance#*-}" show all)
+  # The settings of ALTER SYSTEM are in the data directory, so those of a standby will not apply.
+  if [[ $role == standby ]]; then
+    settings=$(pg_conftool "$config_dir/postgresql.conf" show all)
+  else
+    settings=$(pg_conftool "$version" "${instance#*-}" show all)
+  fi
   configured=$(realpath -m -- "$(setting data_directory "$config_dir")")
   listen=$(setting listen_addresses localhost)
   port=$(setting port 5432)
@@ -27,9 +32,10 @@ read_settings() {
 
 # pg_conftool edits only the first line of postgresql.conf that sets a value. Arguments: name, hint.
 check_not_overridden() {
-  local files
+  local files places=("$config_dir")
+  [[ $role == standby ]] || places+=("$configured/postgresql.auto.conf")
   # grep also fails if nothing matches, or if the data directory is not mounted.
-  files=$(grep -RsHioE --include='*.conf' "^\s*$1\b" "$config_dir" "$configured/postgresql.auto.conf" | cut -d: -f1) || true
+  files=$(grep -RsHioE --include='*.conf' "^\s*$1\b" "${places[@]}" | cut -d: -f1) || true
   [[ -z $files || $files == "$config_dir/postgresql.conf" ]] || refuse "$1 is set twice or outside postgresql.conf: $files" "$2"
 }
 
@@ -46,7 +52,7 @@ check_settings() {
 
 # Tablespaces and a separate pg_wal are symbolic links, which common.sh refuses.
 check_data() {
-  [[ -f $configured/global/pg_control ]] || refuse "$configured has no PostgreSQL data" "Correct data_directory in $config_dir/postgresql.conf"
+  [[ -f $configured/global/pg_control ]] || refuse "$configured has no PostgreSQL data" "Restore the data, or correct data_directory in $config_dir/postgresql.conf"
 }
 
 # Databases, tables and tablespaces that a user creates have numbers from 16384.
@@ -59,10 +65,12 @@ leave_boot() { replace_file "$config_dir/start.conf" manual; }
 
 configure() {
   local draft=$saved/draft.conf rule="host all all $clients scram-sha-256" text
+  [[ $role == standby ]] || role=standby read_settings  # Equal files get equal changes.
   cp "$config_dir/postgresql.conf" "$draft"
   pg_conftool "$draft" set data_directory "$shared"
   listens_on_address || pg_conftool "$draft" set listen_addresses "${listen:+$listen,}$address"
-  text=$(<"$draft")
+  # pg_conftool takes a single IPv4 address for a number, and omits the quotes.
+  text=$(sed -E "s/^(\s*listen_addresses[ =]+)([0-9.]+)/\1'\2'/" "$draft")
   replace_file "$config_dir/postgresql.conf" "$text"
   rm "$draft"
   [[ -n $clients ]] || return 0
