@@ -8,7 +8,7 @@ MANUAL_SETUP = "../reference/manual-setup.md"
 MANUAL_CLUSTER = ("Attach the shared disks", "Install Holdfast and its kernel module", "Create the cluster", "Arm the watchdog")
 PINGS = "Shorten the pings of a Linux target"
 #: Emulated machines pause, as in the tuning guide. Frequent heartbeats would leave them no time for their services.
-SLOW_SETUP = "--set HeartbeatTimeoutMs=8000 --set HeartbeatIntervalMs=500 --set UpdateTimeoutMs=30000"
+SLOW_SETUP = "--set HeartbeatTimeoutMs=8000 --set HeartbeatIntervalMs=250 --set UpdateTimeoutMs=30000"
 #: These commands run on a terminal. A guide shows each answer after its question, or else the answer is y.
 ASKING = ("holdfast setup", "holdfast group create", "holdfast group prepare")
 QUESTION = re.compile(r"(\(--[a-z-]+\): |\[y/N\] )")

@@ -32,8 +32,7 @@ def command(lab, hosts=PAIR, quorum=0):
 
 
 def run(node, line, status=0):
-    result = node.run(f"exec 2>&1; {line}", timeout=1800)
-    print(result.out)
+    result = node.run(f"exec 2>&1; {line}", timeout=1800, on_output=lambda _, data: print(data.decode(errors="replace"), end=""))
     assert result.rc == status
     assert "s3cret" not in result.out and "hf1." not in result.out
     return result.out
@@ -41,10 +40,13 @@ def run(node, line, status=0):
 
 def kill_during(lab, node, step):
     """Sends SIGKILL once setup has started the process of the step."""
-    run(node, f"""{command(lab)} >/root/setup.log 2>&1 & pid=$!
-        tail -n +1 -F -s 0.2 --pid $pid /root/setup.log | {{ grep -qF '] {step}' &&
-            {{ until grep -q . /proc/$pid/task/$pid/children; do kill -0 $pid || exit; done; kill -9 $pid; }}; }}
-        wait $pid; status=$?; cat /root/setup.log; rm /root/setup.log; exit $status""", status=137)
+    run(node, f"""sh -c 'echo $$; exec {command(lab)}' | {{
+        read pid
+        while IFS= read -r line; do
+            printf '%s\\n' "$line"
+            case $line in *'] {step}'*) until pgrep -P $pid; do kill -0 $pid || exit; done; kill -9 $pid; exit ;; esac
+        done
+        exit 1; }}""")
 
 
 def test_refusals_change_nothing(lab, first):
