@@ -7,6 +7,7 @@
 #include "base/text/shell_word.h"
 #include "model/codes/codes.h"
 #include "model/health/problem_list.h"
+#include "model/properties/fields.h"
 #include "proto/published.h"
 
 namespace holdfast::core {
@@ -31,8 +32,9 @@ bool is_online(const api::ResourceStatus* resource) {
 
 // Addresses and storage alone are not a service.
 bool is_server(const api::ResourceStatus* resource) {
-  return is_in(resource->type(), std::array{"systemd-unit", "generic-program", "script", "ocf-agent",
-                                            "nfs-export", "iscsi-target"});
+  return is_in(resource->type(),
+               std::array{systemd_unit::type_name, generic_program::type_name, script::type_name,
+                          ocf_agent::type_name, nfs_export::type_name, iscsi_target::type_name});
 }
 
 bool serves_clients(const api::ResourceStatus* resource) {
@@ -149,7 +151,7 @@ class Assessor {
     if (resource.held())
       return fmt::format("node '{}' has no lease, and has suspended its resources", status_.node_name());
     const auto is_mirrored = [&](const api::ResourceStatus* other) {
-      return other->type() == "md-mirror" &&
+      return other->type() == md_mirror::type_name &&
              std::ranges::any_of(other->dependencies(), [&](const auto& halves) {
                return is_in(resource.name(), split(halves, '|'));
              });
@@ -176,8 +178,9 @@ class Assessor {
       return {ServiceState::offline, nullptr,
               fmt::format("resource '{}' is set to stay offline", (*server)->name()),
               "Start it with: holdfast resource online " + shell_word((*server)->name())};
-    const bool has_disk = std::ranges::any_of(
-        service_.resources, [](const auto* resource) { return resource->type() == "physical-disk"; });
+    const bool has_disk = std::ranges::any_of(service_.resources, [](const auto* resource) {
+      return resource->type() == physical_disk::type_name;
+    });
     if (HealthProblem* problem = first_of({of_cluster(warning::quorum_degraded), own(warning::stop_failed),
                                            own(warning::start_would_fail), own(warning::files_unsaved),
                                            has_disk ? of_cluster(finding::fencing_test_failed) : nullptr}))
