@@ -95,7 +95,7 @@ class Reader:
         if command.startswith(ASKING) and "--yes" not in command:
             output = on_terminal(node, command, [QUESTION.split(line)[-1] for line in expected if QUESTION.search(line)] or ["y", "y"])
         else:
-            output = node.check("exec 2>&1; " + command.replace("TOKEN", self.token), timeout=300)
+            output = node.check("exec 2>&1; " + command.replace("-T TARGET", f"-T {self.lab.storage.iqn}").replace("TOKEN", self.token), timeout=300)
         print(f"{node.name}# {command}\n{output}")
         if "node add" in command:
             self.token = re.search(r"holdfast cluster join (\S{20,})", output)[1]
