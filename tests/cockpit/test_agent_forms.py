@@ -12,7 +12,8 @@ from test_forms import HOSTILE, SECRET, everything, restore_configuration, store
 
 pytestmark = pytest.mark.long
 
-DESCRIPTIONS = {"config": "Path", "options": "Options", "url": "Server", "pin": "Password of the card", "dbpass": "Login", "port": f"<![CDATA[{HOSTILE}]]>"}
+DESCRIPTIONS = {"config": "Path", "options": "Options", "url": "Server", "pin": "Password of the card", "dbpass": "Login", "license": "API key",
+                "port": f"<![CDATA[{HOSTILE}]]>"}
 META_DATA = "".join(f'<parameter name="{name}"><shortdesc>{text}</shortdesc></parameter>' for name, text in DESCRIPTIONS.items())
 
 
@@ -65,7 +66,7 @@ def test_add_an_agent(two, desk, tmp_path, pictures):
 
 
 def test_edit_keeps_the_hidden_parameters(two, desk, pictures):
-    before = add_agent(two, "ocf:test:shop", f"config=/srv/a,options=-v --password {SECRET},url=db://me:{SECRET}@host,pin={SECRET},"
+    before = add_agent(two, "ocf:test:shop", f"config=/srv/a,options=-v --password {SECRET},url=db://me:{SECRET}@host,pin={SECRET},license={SECRET},"
                                              f"dbpass=a,{SECRET}\\,{SECRET}=b,unknown={SECRET}")
     page = desk.open("groups/site")
     page.click("Edit… app")

@@ -8,6 +8,7 @@
 #include "base/disk_identity.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
+#include "model/properties/secret_hints.h"
 #include "proto/api.pb.h"
 
 namespace holdfast::core {
@@ -126,6 +127,11 @@ std::string public_address(const std::string& address) {
 std::string without_secrets_of(const Tree& tree, const std::string& resource, std::string text) {
   constexpr size_t shortest = 4;  // shorter values occur in ordinary text
   if (text.empty()) return text;
+  const auto hide = [&](const std::string& secret) {
+    for (size_t at = text.find(secret); secret.size() >= shortest && at != std::string::npos;
+         at = text.find(secret, at + 3))
+      text.replace(at, secret.size(), "***");
+  };
   const std::string type = tree.get(resource_path(resource), resource::Type);
   for (const auto& [name, value] : tree.key(parameters_path(resource)).values) {
     if (same_value(for_everybody(type, name, value), value)) continue;
@@ -135,12 +141,17 @@ std::string without_secrets_of(const Tree& tree, const std::string& resource, st
       } else if (const size_t equals = secret.find('=');
                  equals != std::string::npos && !names_a_secret(name)) {
         // Paths and ports stay readable, because they explain most failures.
-        if (!names_a_secret(secret.substr(0, equals))) continue;
+        const std::string key = secret.substr(0, equals);
         secret.erase(0, equals + 1);
+        const bool is_path = secret.starts_with('/') && is_alphanumeric(secret, "/._-:");
+        if (!names_a_secret(key) && (is_path || !suggests_secret(key, secret))) continue;
       }
-      for (size_t at = text.find(secret); secret.size() >= shortest && at != std::string::npos;
-           at = text.find(secret, at + 3))
-        text.replace(at, secret.size(), "***");
+      hide(secret);
+      // An agent can print the words of a value separately.
+      for (const auto& word : split(secret, ' '))
+        if (const size_t equals = word.find('=');
+            equals != std::string::npos && suggests_secret(word.substr(0, equals), ""))
+          hide(word.substr(equals + 1));
     }
   }
   return without_logins(std::move(text), "***");

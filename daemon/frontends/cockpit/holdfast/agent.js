@@ -42,7 +42,7 @@ class ParametersInput extends PropertyInput {
 
     notes() {
         return this.inputs().filter(input => input.isChanged()).map(input => `Parameter ${input.property.name} ` +
-            (input.value() === null ? "is removed." : `is set to ${input.field.secret ? "a hidden value." : input.value()}`));
+            (input.value() === null ? "is removed." : "is set to the value that you have entered."));
     }
 
     value() {

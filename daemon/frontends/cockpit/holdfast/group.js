@@ -27,7 +27,7 @@ function happenings(items) {
 function reasonView(why) {
     return [
         [...new Set(why.because)].map(text => el("p", {}, text)),
-        why.reason && el("small", {}, why.reason),
+        why.state === "Online" && why.reason && el("small", {}, why.reason),
     ];
 }
 

@@ -7,7 +7,7 @@
 #include "base/process/process.h"
 #include "base/strings.h"
 #include "model/database/field.h"
-#include "model/properties/secrets.h"
+#include "model/properties/secret_hints.h"
 #include "resources/ocf-agent/agent.h"
 #include "resources/ocf-agent/parameters.h"
 
@@ -36,13 +36,10 @@ Result<ocf::MetaData> run_meta_data(const std::string& name) {
 }
 
 bool suggests_secret(const ocf::MetaData::Parameter& parameter, const std::string& value) {
-  std::string text = fmt::format("{}= {}", parameter.name, value);
-  std::ranges::transform(text, text.begin(), lower_ascii);
-  const bool has_login = value.find('@', value.find_first_of(":/")) != std::string::npos;
-  return has_login || core::is_fence_credential(parameter.name) || core::names_a_secret(text) ||
-         core::names_a_secret(parameter.summary) ||
-         std::ranges::any_of(core::Names{"pass", "pwd", "pw=", "key=", "auth", " -p"},
-                             [&](std::string_view word) { return text.find(word) != std::string::npos; });
+  const std::string summary = " " + to_lower_ascii(parameter.summary);
+  return core::suggests_secret(parameter.name, value) || core::names_a_secret(summary) ||
+         std::ranges::any_of(core::Names{" key", "login", "cookie"},
+                             [&](std::string_view word) { return summary.find(word) != std::string::npos; });
 }
 
 Json parameter_json(const ocf::MetaData::Parameter& parameter, bool secret) {
