@@ -2,7 +2,7 @@
 # Moves the data of PostgreSQL, as Debian and Ubuntu package it. common.sh describes these functions.
 # shellcheck disable=SC2034,SC2154  # variables are shared with common.sh
 user=postgres
-programs='postgres|postmaster'
+programs=postgres
 
 supports_unit() { [[ $unit =~ ^postgresql@[0-9]+-[A-Za-z0-9_.-]+$ ]]; }
 
