@@ -8,7 +8,8 @@ MANUAL_SETUP = "../reference/manual-setup.md"
 MANUAL_CLUSTER = ("Attach the shared disks", "Install Holdfast and its kernel module", "Create the cluster", "Arm the watchdog")
 PINGS = "Shorten the pings of a Linux target"
 #: Emulated machines pause, as in the tuning guide. Frequent heartbeats would leave them no time for their services.
-SLOW_SETUP = "--set HeartbeatTimeoutMs=8000 --set HeartbeatIntervalMs=250 --set UpdateTimeoutMs=30000"
+SLOW_SSH = "--ssh ConnectTimeout=120"
+SLOW_SETUP = f"{SLOW_SSH} --set HeartbeatTimeoutMs=8000 --set HeartbeatIntervalMs=250 --set UpdateTimeoutMs=30000"
 #: These commands run on a terminal. A guide shows each answer after its question, or else the answer is y.
 ASKING = ("holdfast setup", "holdfast group create", "holdfast group prepare")
 QUESTION = re.compile(r"(\(--[a-z-]+\): |\[y/N\] )")
@@ -92,6 +93,8 @@ class Reader:
     def type(self, node, command, expected):
         if command.startswith("holdfast setup"):
             command += " " + SLOW_SETUP
+        if "--move-data" in command:
+            command += f" {SLOW_SSH} --wait 600"
         if command.startswith(ASKING) and "--yes" not in command:
             output = on_terminal(node, command, [QUESTION.split(line)[-1] for line in expected if QUESTION.search(line)] or ["y", "y"])
         else:

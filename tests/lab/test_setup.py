@@ -4,7 +4,7 @@ import shlex
 
 import pytest
 from holdfast_lab.array import Array
-from manual import SLOW_SETUP
+from manual import SLOW_SETUP, SLOW_SSH
 from setup_result import SERVERS, check_cluster, prepare_servers
 
 LAB = {**SERVERS, "nodes": 3, "luns": (64, 512, 64)}
@@ -103,7 +103,7 @@ def test_a_finished_cluster_stays_unchanged(lab, first):
 
     before = state(), lab.storage.lun_image(1).stat().st_mtime_ns
     assert json.loads(run(first, command(lab) + " --json")) == {"done": True, "steps": [], "notes": []}
-    assert "Nothing was changed" in run(lab.nodes[1], "holdfast setup node2 node1")
+    assert "Nothing was changed" in run(lab.nodes[1], f"holdfast setup node2 node1 {SLOW_SSH}")
     assert (state(), lab.storage.lun_image(1).stat().st_mtime_ns) == before
 
 
