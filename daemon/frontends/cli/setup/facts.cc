@@ -22,8 +22,8 @@ if [ -e "$config" ]; then
   systemctl -q is-enabled holdfastd; fact enabled
   systemctl -q is-active holdfastd; fact active
   holdfast --json cluster status; fact status
-  [ "$(holdfast db get "${tested_key%/*}" Result)" = failed ] ||
-    holdfast --json db get "$tested_key"; fact tested
+  holdfast --json db get "$setup_key"; fact progress
+  holdfast db get checks/fencing Result; fact fencing
 fi
 grep '^device = "/dev/disk/' "$config.pending"; fact pending
 modprobe -n holdfast; fact module
@@ -47,9 +47,9 @@ if firewall-cmd -q --state; then
     firewall-cmd -q --permanent --zone="$zone" --query-service=holdfast &&
       firewall-cmd --zone="$zone" --list-all | grep -qE ' (holdfast|7420/udp)( |$)' || echo "$link $zone"
   done; fact zones
-elif rules=$(ufw status; nft list ruleset; grep -q . /proc/net/ip_tables_names && iptables -S; true); then
+elif rules=$(ufw status; nft -s list ruleset; grep -q . /proc/net/ip_tables_names && iptables -S; true); then
   case $rules in
-    *7420*) ;;
+    *7420*7422* | *7422*7420*) ;;
     'Status: active'*) echo ufw ;;
     *'chain INPUT'* | *'-A INPUT'* | *'-P INPUT DROP'*) echo iptables ;;
     *'hook input'*drop* | *'hook input'*reject*) echo nft ;;
@@ -111,7 +111,7 @@ Iscsi parse_iscsi(Facts& facts) {
     }
     const uint16_t port = to_number<uint16_t>(record["node.conn[0].port"]).value_or(0);
     iscsi.records[{record["node.name"], host_port(record["node.conn[0].address"], port)}] |=
-        record["node.startup"] != "manual" || record["node.conn[0].startup"] == "automatic";
+        record["node.startup"] == "automatic" || record["node.conn[0].startup"] == "automatic";
     record.clear();
   }
   return iscsi;
@@ -128,18 +128,21 @@ Disks parse_disks(const Json& list) {
   return disks;
 }
 
-void parse_status(const Json& status, const Json& tested, Host* host) {
+void parse_status(const Json& status, Facts& facts, Host* host) {
   if (status.at("node_name") != host->name || status.at("phase") != "member") return;
   Cluster& cluster = host->cluster.emplace();
+  const Json progress = facts["progress"].ok() ? Json::parse(facts["progress"].text) : Json::object();
+  cluster.witnesses_pending = progress.value("Witnesses", "") == "pending";
+  const int tested_below = to_number<int>(progress.value("TestedBelow", "")).value_or(0);
   for (const Json& node : status.at("nodes")) {
     const std::string name = node.at("name");
     for (const Json& text : node.at("addresses"))
       if (const auto address = parse_network_address(text.get<std::string>()))
         cluster.nodes[name].push_back(*address);
     if (name == host->name) node.at("protection_codes").get_to(host->protection);
+    if (node.at("id").get<int>() < tested_below && facts["fencing"].text != "failed")
+      cluster.tested_nodes.insert(name);
   }
-  if (tested.is_object())
-    for (const auto& entry : tested.items()) cluster.tested_nodes.insert(entry.key());
   for (const Json& witness : status.at("quorum").at("witnesses")) {
     cluster.witnesses.push_back(witness.at("device"));
     if (witness.at("state") == "lost" || witness.at("state") == "unreachable")
@@ -176,7 +179,7 @@ void parse_system(Facts& facts, Host* host) {
 std::string facts_script(const std::vector<std::string>& portals) {
   std::string script = R"sh(exec 2>/dev/null; fact() { printf '\n== %s %s\n' "$1" $?; }; fact start; )sh";
   script +=
-      fmt::format("config={} tested_key={} softdog_file={}\n", default_config_path, tested_key, softdog_file);
+      fmt::format("config={} setup_key={} softdog_file={}\n", default_config_path, setup_key, softdog_file);
   // Unlike "discovery", the mode "discoverydb" keeps an existing discovery record.
   for (const auto& portal : portals)
     script += fmt::format(
@@ -203,9 +206,7 @@ Result<Host> parse_facts(const std::string& name, const std::string& output) {
   try {
     host.disks = parse_disks(Json::parse(facts["disks"].text));
     verb = "cluster status";
-    if (!facts["status"].text.empty())
-      parse_status(Json::parse(facts["status"].text), Json::parse(facts["tested"].text, nullptr, false),
-                   &host);
+    if (!facts["status"].text.empty()) parse_status(Json::parse(facts["status"].text), facts, &host);
   } catch (const Json::exception&) {
     return unreadable(verb);
   }

@@ -11,8 +11,9 @@
 
 namespace holdfast::setup {
 
-// Has a value for each node that has passed the fencing test of setup.
-inline constexpr const char* tested_key = "checks/fencing/nodes";
+// The nodes with an id below its value TestedBelow have passed the fencing test. Ids are never reused.
+// Witnesses is "pending" from the addition of a node until setup has adapted the witnesses.
+inline constexpr const char* setup_key = "checks/setup";
 inline constexpr const char* softdog_file = "/etc/modules-load.d/holdfast-watchdog.conf";
 
 struct IscsiPath {
@@ -43,6 +44,7 @@ struct Cluster {
   std::map<std::string, std::vector<NetworkAddress>> nodes;  // Includes nodes that have not joined yet.
   std::vector<std::string> witnesses, failed_witnesses;
   std::set<std::string> tested_nodes;
+  bool witnesses_pending = false;
 };
 
 struct Host : ops::CheckedHost {

@@ -25,12 +25,17 @@ class ClusterPlanner {
     RETURN_IF_ERROR(plan_multipath(hosts_, chosen_, &plan_));
     if (!leader_->configured()) create();
     set_properties();
+    if (!std::ranges::all_of(hosts_, &Host::configured) && !std::exchange(cluster_.witnesses_pending, true))
+      step(*leader_, "record that nodes are being added",
+           fmt::format("holdfast db set {} Witnesses=pending", setup_key));
     for (const Host& host : hosts_) {
       if (host.configured()) protect_member(host);
       if (!host.configured() && &host != leader_) add_node(host);
     }
     test_fencing();
     set_witnesses();
+    if (cluster_.witnesses_pending)
+      step(*leader_, "record the completion", fmt::format("holdfast db set {} Witnesses=done", setup_key));
     return std::move(plan_);
   }
 
@@ -148,9 +153,6 @@ class ClusterPlanner {
          fmt::format("holdfast node add {}{}{}", host.name, address_options(host),
                      cluster_.nodes.contains(host.name) ? " --renew" : ""),
          Step::prints_token);
-    if (cluster_.tested_nodes.contains(host.name))
-      step(*leader_, "forget the fencing test of the former " + host.name,
-           fmt::format("holdfast db delete {} {}", tested_key, host.name));
     start_node(host, "join with the token", "holdfast cluster join -", Step::reads_token);
   }
 
@@ -164,7 +166,11 @@ class ClusterPlanner {
                       "restart holdfastd",
                       host.name, part));
     };
-    if (!watchdog.empty() && !is_in(core::protection::watchdog, host.protection)) needs_restart("watchdog");
+    if (watchdog == "/dev/watchdog" && !host.watchdog_exists)
+      plan_.notes.push_back(fmt::format(
+          "{} lacks its configured watchdog. Load the driver at boot, and repeat setup", host.name));
+    else if (!watchdog.empty() && !is_in(core::protection::watchdog, host.protection))
+      needs_restart("watchdog");
     if (host.facts.module && !is_in(core::protection::write_gate, host.protection))
       needs_restart("kernel module");
   }
@@ -172,17 +178,16 @@ class ClusterPlanner {
   void test_fencing() {
     if (!needs_fencing_test(hosts_)) return;
     if (test_disk_.empty()) {
-      plan_.notes.push_back(
-          fmt::format("The fencing is not tested on all nodes. With an empty disk, run: holdfast setup {} "
-                      "--data-disk WWN",
-                      join(options_.hosts, " ")));
+      plan_.notes.emplace_back(
+          "The fencing is not tested on all nodes. When you have an empty disk, repeat setup with "
+          "--data-disk WWN in place of --no-fencing-test");
       return;
     }
     plan_.written[test_disk_] = disks_.at(test_disk_);
     step(*leader_, "verify the cluster and its fencing",
          "holdfast cluster check --yes --disk " + shell_word(test_disk_), Step::shows_output);
     step(*leader_, "record the result",
-         fmt::format("holdfast db set {} {}=passed", tested_key, join(options_.hosts, "=passed ")));
+         fmt::format("holdfast db set {} TestedBelow=$(holdfast db get cluster NextNode)", setup_key));
   }
 
   void set_witnesses() {
@@ -197,14 +202,18 @@ class ClusterPlanner {
     // Setup never creates a set with several disks or an outside witness, so the administrator chose it.
     const bool custom = others.size() > 1 || std::ranges::any_of(others, is_file_witness);
     const size_t wanted = hosts_.size() >= 5 ? 5 : std::min<size_t>(hosts_.size(), 3);
-    if (options_.keep_witnesses || custom || nodes.size() >= wanted) return;
+    if (custom || nodes.size() >= wanted) return;
     for (const Host& host : hosts_)
       if (!is_in(host.name, nodes)) nodes.push_back(host.name);
     const std::string command = core::recommended_set_command(nodes, others);
-    if (wanted == 2 && others.empty())
-      plan_.notes.push_back("The quorum depends on one node. With an empty disk as DEVICE, run: " + command);
-    else
-      step(*leader_, "set the witnesses", command + " --yes --wait 300");
+    if (cluster_.witnesses_pending && !options_.keep_witnesses && (wanted > 2 || !others.empty()))
+      step(*leader_,
+           wanted == 2 ? "set the witnesses" : "set the witnesses (one node alone can then no longer run)",
+           command + " --yes --wait 300");
+    else if (cluster_.witnesses.size() == 1)
+      plan_.notes.push_back(
+          fmt::format("The cluster stops if its only witness {} fails. Add witnesses with: {}",
+                      cluster_.witnesses.front(), command));
   }
 
   const Hosts& hosts_;

@@ -91,6 +91,9 @@ Result<Plan> plan_hosts(const Hosts& hosts, const Options& options) {
       if (is_in(address, host.dynamic_addresses))
         plan.notes.push_back(fmt::format(
             "{} has the dynamic address {}. Make sure that this address never changes", host.name, address));
+    if (host.service_active && !host.service_enabled)
+      plan.notes.push_back(
+          fmt::format("{} does not join after a boot. Run there: systemctl enable holdfastd", host.name));
     plan_firewall(host, addresses, &plan);
     plan_modules(host, options, &plan);
   }

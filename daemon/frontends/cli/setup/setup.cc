@@ -56,6 +56,7 @@ class Session {
       : context_(context), options_(std::move(options)), out_(context.json ? unused_text_ : context.out) {}
 
   Status run() {
+    ops::set_line_limit(out_, 0);  // A table must not cut the WWN or the contents of a disk.
     RETURN_IF_ERROR(read_chap());
     out_ << fmt::format("Inspecting {}\n", join(options_.hosts)) << std::flush;
     RETURN_IF_ERROR(inspect());

@@ -9,6 +9,7 @@ namespace holdfast::setup {
 namespace {
 
 constexpr uint16_t iscsi_port = 3260;
+constexpr const char* at_boot = "-o update -n node.startup -v automatic";
 constexpr const char* attach_hint =
     "Map the LUN to every host on the array, and add --portal ADDRESS. On a host that is already logged in, "
     "run: iscsiadm -m session --rescan";
@@ -43,17 +44,33 @@ Result<IscsiPaths> paths_to(const Host& host, const std::string& target, const O
       fmt::format("Check the name, and add {} to the access list of the array", host.facts.initiator));
 }
 
+std::string record_command(const IscsiPath& path) {
+  return fmt::format("iscsiadm -m node -T {} -p {}", shell_word(path.target), shell_word(path.portal));
+}
+
+void report_manual_records(const Host& host, Plan* plan) {
+  std::set<std::string> in_use;
+  for (const auto& [path, tag] : host.iscsi.sessions) in_use.insert(path.target);
+  for (const auto& [path, automatic] : host.iscsi.records)
+    if (!automatic && in_use.contains(path.target))
+      plan->notes.push_back(
+          fmt::format("{} has an iSCSI record that does not log in at boot. If the cluster uses this path, "
+                      "run there: {} {}",
+                      host.name, record_command(path), at_boot));
+}
+
 void plan_login(const Host& host, const IscsiPath& path, const std::string& tag, bool chap, Plan* plan) {
-  const auto record = host.iscsi.records.find(path);
-  const bool is_new = record == host.iscsi.records.end();
-  const std::string group = is_new && !tag.empty() ? "," + tag : "";
-  const std::string iscsiadm =
-      fmt::format("iscsiadm -m node -T {} -p {}", shell_word(path.target), shell_word(path.portal + group));
-  constexpr const char* at_boot = "-o update -n node.startup -v automatic";
-  if (!is_new && !record->second)
-    plan->notes.push_back(fmt::format("{} has an iSCSI record that does not log in at boot. Run there: {} {}",
-                                      host.name, iscsiadm, at_boot));
   if (host.iscsi.sessions.contains(path)) return;
+  const bool is_new = !host.iscsi.records.contains(path);
+  // iscsiadm resolves names when it selects records, so the commands for a new record could change an old
+  // record.
+  for (const auto& [old, automatic] : host.iscsi.records)
+    if (is_new && old.target == path.target && !check_ip_address(address_of(old.portal)))
+      return plan->notes.push_back(fmt::format(
+          "{} skips portal {}, because a record of the target uses a host name. Run there: {} --login",
+          host.name, path.portal, record_command(old)));
+  const std::string group = is_new && !tag.empty() ? "," + tag : "";
+  const std::string iscsiadm = record_command({path.target, path.portal + group});
   Step step{host.name, "log in to " + path.portal, fmt::format("record() {{ {} \"$@\"; }}\n", iscsiadm)};
   if (is_new) step.command += "record -o new && ";
   if (is_new && chap) {  // iscsiadm accepts a secret only as an argument, which every user could see.
@@ -84,8 +101,8 @@ Status plan_maps(const Host& host, const std::set<std::string>& identities, Plan
           fmt::format("Cannot add {}: the host does not see the cluster's disk {}", host.name, identity),
           attach_hint);
     const Disk& disk = host.disks.at(identity);
-    if (!disk.device.starts_with("/dev/sd") || is_cluster_disk(disk) || disk.use == "host" ||
-        (!active && disk.paths < 2))
+    // A map shortens the timeout of the whole iSCSI session, which only harms a single path.
+    if (!disk.device.starts_with("/dev/sd") || is_cluster_disk(disk) || disk.use == "host" || disk.paths < 2)
       continue;
     // In any other mode than "strict", multipathd would also take disks that were not chosen.
     if (!active && !host.multipath_strict)
@@ -139,7 +156,12 @@ std::set<std::string> offered_targets(const Hosts& hosts) {
 }
 
 Status plan_logins(const Hosts& hosts, const Options& options, Plan* plan) {
-  if (options.portals.empty()) return {};
+  for (const Host& host : hosts) report_manual_records(host, plan);
+  if (options.portals.empty()) {
+    if (!options.targets.empty() || !options.chap_file.empty())
+      plan->notes.emplace_back("--target and --chap-file have no effect without --portal ADDRESS");
+    return {};
+  }
   const bool named = !options.targets.empty();
   const auto targets =
       named ? std::set(options.targets.begin(), options.targets.end()) : offered_targets(hosts);

@@ -75,11 +75,11 @@ class SetupPlan : public testing::Test {
 TEST_F(SetupPlan, TwoHostsGetAllStepsInOrder) {
   const std::string plan = second();
   size_t at = 0;
-  for (const char* part : {"n2# multipath -a 35000000000bbbbbb",
-                           "--node n1 --address lan=192.0.2.1 --address san=198.51.100.1 \\", "/dev/watchdog",
-                           "n1# systemctl enable", "n1# holdfast node add n2", "n2# holdfast cluster join -",
-                           "--disk naa.5000000000bbbbbb", "n1=passed n2=passed",
-                           "quorum set node:n1 node:n2 naa.5000000000aaaaaa"})
+  for (const char* part :
+       {"n2# multipath -a 35000000000bbbbbb",
+        "--node n1 --address lan=192.0.2.1 --address san=198.51.100.1 \\", "/dev/watchdog",
+        "n1# systemctl enable", "n1# holdfast node add n2", "n2# holdfast cluster join -",
+        "--disk naa.5000000000bbbbbb", "TestedBelow=", "quorum set node:n1 node:n2 naa.5000000000aaaaaa"})
     ASSERT_NE(at = plan.find(part, at), std::string::npos) << part << "\n" << plan;
   EXPECT_THAT(plan, Not(HasSubstr("cccccc")));
 }
@@ -139,6 +139,7 @@ TEST_F(SetupPlan, KeepsExistingRecords) {
   for (Host& host : hosts) host.iscsi.records[path] = false;
   EXPECT_THAT(first(), AllOf(HasSubstr("record --login"), Not(HasSubstr("record -o")), Not(HasSubstr(">>"))));
   for (Host& host : hosts) host.iscsi.sessions[path] = "1";
+  options.portals.clear();
   EXPECT_THAT(first(), only_note("does not log in at boot"));
 }
 
@@ -147,6 +148,27 @@ TEST_F(SetupPlan, StartsMultipathOnlyIfItTakesNoOtherDisk) {
   EXPECT_THAT(second(), refused("find_multipaths strict"));
   hosts[1].multipath_strict = true;
   EXPECT_THAT(second(), HasSubstr("n2# systemctl enable --now multipathd"));
+}
+
+TEST_F(SetupPlan, AddsNoRecordBesideARecordWithAHostName) {
+  options.portals = {path.portal};
+  for (Host& host : hosts) host.iscsi.records[{path.target, "array:3260"}] = true;
+  EXPECT_THAT(first(), only_note("-p array:3260 --login"));
+}
+
+TEST_F(SetupPlan, ASinglePathGetsNoMap) {
+  for (auto& [identity, disk] : hosts[1].disks) disk.paths = 1;
+  EXPECT_THAT(second(), AllOf(HasSubstr("n1# multipath"), Not(HasSubstr("n2# multipath"))));
+}
+
+TEST_F(SetupPlan, ChangesWitnessesOnlyWhileItAddsNodes) {
+  finish_cluster();
+  hosts[0].cluster->witnesses = {quorum};
+  EXPECT_THAT(second(), only_note("only witness"));
+  hosts[0].cluster->witnesses_pending = true;
+  EXPECT_THAT(second(), StartsWith("n1# holdfast quorum set"));
+  options.keep_witnesses = true;
+  EXPECT_THAT(second(), AllOf(StartsWith("n1# holdfast db set"), HasSubstr("only witness")));
 }
 
 TEST_F(SetupPlan, LeavesABusyWatchdogAlone) {
