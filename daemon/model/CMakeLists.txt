@@ -10,7 +10,7 @@ holdfast_test(health_test DIRECTORIES health/tests LINK holdfast_codes)
 holdfast_test(lun_format_test DIRECTORIES lun/tests LINK holdfast_model)
 holdfast_test(configuration_test DIRECTORIES configuration/tests LINK holdfast_core_commands)
 if(BUILD_TESTING)
-  add_executable(holdfast-properties-doc properties/properties_doc_main.cc)
+  add_executable(holdfast-properties-doc properties_doc_main.cc)
   target_link_libraries(holdfast-properties-doc PRIVATE holdfast_properties)
   holdfast_compile_as(holdfast-properties-doc TEST)
   holdfast_test(properties_test DIRECTORIES properties/tests LINK holdfast_properties

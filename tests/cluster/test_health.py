@@ -34,8 +34,8 @@ def test_a_test_removes_its_note():
         node.cli("alert", "test", "ops")
         node.cli("group", "move", "web")
         assert node.status()["health"]["problems"] == []
-        for command, state in (("cluster", "maintenance"), "maintenance"), (("cluster", "maintenance", "--off"), "protected"), (("group", "offline", "web"), "offline"):
-            node.cli(*command)
+        for command, state in ("cluster maintenance", "maintenance"), ("cluster maintenance --off", "protected"), ("group offline web", "offline"):
+            node.cli(*command.split())
             assert state_of(node) == state
 
 

@@ -99,7 +99,8 @@ def test_the_repeat_gives_the_same_cluster(lab, first):
 
 def test_a_finished_cluster_stays_unchanged(lab, first):
     def state():
-        return [node.check(f"{SETTINGS}; systemctl show -P MainPID holdfastd multipathd; iscsiadm -m session; holdfast cluster export", timeout=120) for node in lab.nodes[:2]]
+        return [node.check(f"{SETTINGS}; systemctl show -P MainPID holdfastd multipathd; iscsiadm -m session; holdfast cluster export", timeout=120)
+                for node in lab.nodes[:2]]
 
     before = state(), lab.storage.lun_image(1).stat().st_mtime_ns
     assert json.loads(run(first, command(lab) + " --json")) == {"done": True, "steps": [], "notes": []}
