@@ -60,7 +60,7 @@ TEST(Explain, NamesEveryNodeAndWhatHappened) {
   EXPECT_EQ(e->nodes(0).why(), "best available preferred owner");
   for (const auto& node : e->nodes()) EXPECT_FALSE(node.why().empty());
   ASSERT_EQ(e->happened_size(), 1);
-  EXPECT_EQ(e->happened(0).text(), "disk: State Failed");
+  EXPECT_EQ(e->happened(0).text(), "disk: Failed");
 
   about.set_group("wep");
   e = explain({tree, all, wall_time_ms, {}}, about, {});

@@ -163,10 +163,11 @@ TEST(Status, WarnsOfWhatIsWrong) {
   EXPECT_THAT(status_of(tree, NodeSet(1)).warnings(),
               ElementsAre("node 'n2' is down",
                           "only one node is up, so no group can fail over. Start or add another node"));
-  EXPECT_THAT(
-      status_of(tree, NodeSet(2)).warnings(),
-      ElementsAre("node 'n1' is down", "group 'web' should be online, but is offline: preferred owner",
-                  "only one node is up, so no group can fail over. Start or add another node"));
+  EXPECT_THAT(status_of(tree, NodeSet(2)).warnings(),
+              ElementsAre("node 'n1' is down",
+                          "group 'web' should be online, but is offline: preferred owner. Show the details "
+                          "with: holdfast why group web",
+                          "only one node is up, so no group can fail over. Start or add another node"));
   tree.apply(Edit()
                  .set("resources/ip", "State", uint64_t{4})
                  .set("resources/ip", "Message", "no such interface")
@@ -179,11 +180,13 @@ TEST(Status, WarnsOfWhatIsWrong) {
   auto s = status_of(tree, NodeSet(3));
   EXPECT_EQ(s.nodes(1).state(), 2);
   EXPECT_EQ(s.groups(0).state(), 2);
-  EXPECT_THAT(s.warnings(), ElementsAre("the cluster is in maintenance: failures cause no restart or "
-                                        "failover. Leave it with: holdfast cluster maintenance --off",
-                                        "group 'web' failed: 3 failovers in 6 hours",
-                                        "resource 'ip' failed on 'n1': no such interface. Show the details "
-                                        "with: holdfast why resource ip"));
+  EXPECT_THAT(
+      s.warnings(),
+      ElementsAre("the cluster is in maintenance: failures cause no restart or "
+                  "failover. Leave it with: holdfast cluster maintenance --off",
+                  "group 'web' failed: 3 failovers in 6 hours. Show the details with: holdfast why group web",
+                  "resource 'ip' failed on 'n1': no such interface. Show the details "
+                  "with: holdfast why resource ip"));
 }
 
 TEST(Status, PassesOnWhatAResourceWarnsOf) {
