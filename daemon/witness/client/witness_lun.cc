@@ -9,6 +9,9 @@ namespace {
 
 using scsi::ReservationType;
 
+// A repeat with the same timeout would only add more handshakes to a busy witness.
+constexpr Duration slow_open_timeout = Duration::seconds(4);
+
 class WitnessLun final : public scsi::Lun {
  public:
   WitnessLun(NodeConfig config, std::shared_ptr<const Peers> peers)
@@ -16,10 +19,11 @@ class WitnessLun final : public scsi::Lun {
 
   Status open(Duration limit) override {
     close();
-    const Instant deadline = uptime_now() + limit;
+    const Instant deadline = uptime_now() + (is_slow_ ? std::max(limit, slow_open_timeout) : limit);
     auto connection = Connection::open(config_, *peers_, config_.quorum.device, deadline);
     const auto reply =
         connection.and_then([&](Connection& c) { return c.call(request_of(Request::OPEN), deadline); });
+    if (!reply) is_slow_ = reply.error().code == ErrorCode::timeout;
     if (!reply)
       return failure(reply.error().code == ErrorCode::not_found && reply.error().os_errno == 0
                          ? ErrorCode::not_found
@@ -144,6 +148,7 @@ class WitnessLun final : public scsi::Lun {
   std::optional<Connection> connection_;
   uint64_t size_bytes_ = 0;
   ReservationKey holder_;
+  bool is_slow_ = false;  // The last failed open had connected, and then timed out.
 };
 
 }  // namespace
