@@ -193,22 +193,21 @@ Result<Host> parse_facts(const std::string& name, const std::string& output) {
   Host host;
   host.name = name;
   parse_system(facts, &host);
-  const auto unreadable = [&](const char* verb) {
-    return fail(ErrorCode::version,
-                fmt::format("Cannot inspect {}: 'holdfast {}' gave no result", name, verb), 0,
-                fmt::format("Install this release of Holdfast on that host, and try: ssh {} holdfast {}",
-                            name, verb));
+  const auto unreadable = [&](const char* command) {
+    return fail(
+        ErrorCode::version, fmt::format("Cannot inspect {}: '{}' gave no result", name, command), 0,
+        fmt::format("Install this release of Holdfast on that host, and try: ssh {} {}", name, command));
   };
   const auto checked = ops::read_host_facts(facts["host"].text);
-  if (!checked) return unreadable("host check");
+  if (!checked) return unreadable("holdfast host check");
   host.facts = *checked;
-  const char* verb = "disk list --local";
+  const char* command = "holdfast disk list --local";
   try {
     host.disks = parse_disks(Json::parse(facts["disks"].text));
-    verb = "cluster status";
+    command = "holdfast cluster status";
     if (!facts["status"].text.empty()) parse_status(Json::parse(facts["status"].text), facts, &host);
   } catch (const Json::exception&) {
-    return unreadable(verb);
+    return unreadable(command);
   }
   return host;
 }

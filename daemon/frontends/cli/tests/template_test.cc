@@ -19,6 +19,7 @@ std::string text(const core::Configuration& c, const std::string& resource, cons
 TEST(Templates, ThoseOfThePackageMakeOneGroupEach) {
   int count = 0;
   for (const auto& entry : std::filesystem::directory_iterator(packaged)) {
+    if (entry.path().filename() == "steps") continue;
     const auto one = find_template(entry.path());
     ASSERT_TRUE(one) << one.error().text();
     EXPECT_FALSE(one->about.empty());
