@@ -122,6 +122,7 @@ def test_a_machine_that_leaves_forgets_the_names(three):
     online_on(three, "db", first, 60)
     assert "db.cluster.test" in hosts.read_text()
     last.stop()
+    online_on(three, "db", first, 60)  # The nodes share the file, so a new owner must have written it first.
     said = last.cli("cluster", "destroy", "--yes", "--config", str(last.config)).stdout
     assert f"db.cluster.test in {hosts}" in said, said
     assert hosts.read_text() == "127.0.0.1 localhost\n"
