@@ -86,6 +86,8 @@ def test_refusals_change_nothing(lab, nodes):
         (first, f"ln -s /opt {DATA}/pg_tblspc/20000", f"rm {DATA}/pg_tblspc/20000", "links to /opt"),
         (first, f"echo listen_addresses=localhost >{ETC}/conf.d/a.conf", f"rm {ETC}/conf.d/a.conf", "conf.d/a.conf"),
         (first, "holdfast resource set db-service Unit=postgresql@51-main", f"holdfast resource set db-service Unit={UNIT}", "51-main is not installed"),
+        (first, "holdfast cluster maintenance", "holdfast cluster maintenance --off", "cluster is in maintenance"),
+        (first, "holdfast cluster maintenance resource:db-service", "holdfast cluster maintenance --off resource:db-service", "is in maintenance"),
         (second, "sed -i.old 's/^postgres:x:/&9/' /etc/passwd", "mv /etc/passwd.old /etc/passwd", "ids differ"),
         (second, "runuser -u postgres createdb own", "runuser -u postgres dropdb own", f"on {second.name}, this node has its own databases"),
     ):
@@ -189,13 +191,20 @@ def test_mariadb_and_the_way_back(nodes):
     client = f"mariadb -h {MARIA_ADDRESS} -u app -psecret -NBe"
     second.put("/etc/mysql/mariadb.conf.d/60-tuning.cnf", "[mysqld]\nmax_connections = 50\n")
     before = [files_in(node, "/etc/mysql") for node in nodes]
+    with after_program(second, "install", "*draft", "exit 1"):
+        assert f"The group is online on {first.name}" in refusal(first, "maria --move-data")
+    assert run(second, f"{client} 'SELECT sum(n) FROM shop.test'") == "1"
     output = run(first, f"{PREPARE} maria --move-data")
     assert f"Connected from {second.name} to {MARIA_ADDRESS}" in output and "group drill maria" in output
     run(second, f"{client} 'INSERT INTO shop.test VALUES (2)'")
     run(first, f"holdfast --wait 600 group move maria {second.name}")
     assert run(first, f"{client} 'SELECT sum(n), @@bind_address FROM shop.test'").split() == ["3", f"127.0.0.1,{MARIA_ADDRESS}"]
 
-    run(first, f"{PREPARE} maria --undo")
+    with changed(first, "holdfast cluster maintenance group:maria", "holdfast cluster maintenance --off group:maria"):
+        assert "is in maintenance" in refusal(first, "maria --undo")
+    run(first, "holdfast group create app Requires=maria && holdfast resource create app --group app --type generic-program "
+               "'CommandLine=/bin/sleep 1d' && holdfast --wait 600 group online app")
+    assert "also stops the groups app" in run(first, f"{PREPARE} maria --undo")
     assert [files_in(node, "/etc/mysql") for node in nodes] == before
     for node in nodes:
         run(node, "systemctl is-enabled mariadb && systemctl is-active mariadb")

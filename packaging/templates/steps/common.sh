@@ -205,6 +205,7 @@ step_check() {
     refuse "the group runs $unit on $configured" "First run: holdfast group offline $group"
   report ids "$user is $(id -u "$user"):$(id -g "$user")"
   report version "$version"
+  report port "$port"
 }
 
 step_stop() {
@@ -277,7 +278,8 @@ step_probe() {
 
 # Changes nothing.
 step_check_undo() {
-  local original=
+  local original='' state='The service stays stopped there, as before the copy'
+  [[ ! -e $saved/was-active ]] || state='Start the service there'
   [[ ! -L $saved/original ]] || original=$(readlink "$saved/original")
   read_settings
   if [[ -e $saved/was-source && -n $original ]]; then
@@ -286,7 +288,7 @@ step_check_undo() {
   elif [[ $role == running || ($role == source && $configured == "$shared") ]]; then
     refuse "this node does not have the original data" "Run the command on the node from which the data was copied"
   fi
-  [[ -z $original ]] || report plan "Return $unit on $node to $original and to its saved configuration."
+  [[ -z $original ]] || report plan "Return $unit on $node to $original and to its saved configuration. $state."
 }
 
 step_restore() {

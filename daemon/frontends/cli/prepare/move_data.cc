@@ -15,6 +15,7 @@
 #include "holdfast/named.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_size.h"
+#include "model/codes/codes.h"
 #include "model/properties/fields.h"
 #include "netaddr/address.h"
 #include "ops/session/output.h"
@@ -70,7 +71,9 @@ Result<Service> find_service(const api::Status& status, const std::string& group
   const auto& unit = *by_type[core::systemd_unit::type_name].front();
   Service service;
   service.group = group;
+  service.resource = unit.name();
   service.unit = property_of(unit, core::systemd_unit::Unit);
+  service.checks_data_directory = !property_of(unit, core::systemd_unit::DataDirectoryCommand).empty();
   service.is_online = unit.state_text() == "Online";
   service.mount_point =
       property_of(*by_type[core::filesystem::type_name].front(), core::filesystem::MountPoint);
@@ -84,6 +87,39 @@ Result<Service> find_service(const api::Status& status, const std::string& group
     if (const auto device = disk::find_paths(property_of(*resource, core::physical_disk::Device)))
       service.disk_bytes = disk::bytes_of(device->node());
   return service;
+}
+
+// In maintenance, holdfastd would store a start or stop, and run it much later.
+Status check_no_maintenance(const api::Status& status, const Service& service) {
+  const auto refuse = [](const char* kind, const std::string& name) {
+    return fail(ErrorCode::busy, fmt::format("{} '{}' is in maintenance", kind, name), 0,
+                fmt::format("First run: holdfast cluster maintenance --off {}:{}", kind, shell_word(name)));
+  };
+  for (const auto& warning : status.warning_details())
+    if (warning.code() == core::warning::cluster_maintenance ||
+        (warning.code() == core::warning::node_maintenance && is_in(warning.node(), service.nodes)))
+      return fail(ErrorCode::busy, warning.text());
+  for (const auto& group : status.groups())
+    if (group.name() == service.group && group.maintenance()) return refuse("group", group.name());
+  for (const auto& resource : status.resources())
+    if (resource.group() == service.group && resource.maintenance())
+      return refuse("resource", resource.name());
+  return {};
+}
+
+Status check_ssh(const Remote& remote, const api::Status& status, const Service& service) {
+  for (size_t i = 1; i < service.nodes.size(); ++i) {
+    Status reached = remote.check(service.nodes[i], status.cluster_id());
+    if (reached) continue;
+    auto others = service.nodes;
+    std::erase(others, service.nodes[i]);
+    if (client::find_named(status.nodes(), service.nodes[i])->state_text() == "Down")
+      reached.error().hint = fmt::format(
+          "Start that node, or continue without it after: holdfast resource set {} PossibleOwners={}",
+          shell_word(service.resource), join(others, ","));
+    return reached;
+  }
+  return {};
 }
 
 class DataMove {
@@ -104,7 +140,10 @@ class DataMove {
     RETURN_IF_ERROR(check_group());
     HOLDFAST_TRY(result_["filesystems"], mount_storage(context_, client_, service_.group));
     // The contents and the exact free space of the disk are known only now, still before the outage.
-    RETURN_IF_ERROR(steps_.run(local(), "check", "0"));
+    HOLDFAST_TRY(auto checked, steps_.run(local(), "check", "0"));
+    if (checked["plan"] != data_plan)
+      say("The disk has a valid earlier copy. The new plan is: " + checked["plan"]);
+    RETURN_IF_ERROR(check_group());
     say(fmt::format("To return to the original data and configuration, run: holdfast group prepare {} --undo",
                     shell_word(service_.group)));
     auto port = switch_over();
@@ -113,6 +152,14 @@ class DataMove {
         append_item(port.error().hint, ". ",
                     "The service may be down until you repeat the command, or use --undo");
       return fail(port.error());
+    }
+    if (!standby_result_) {
+      append_item(
+          standby_result_.error().hint, ". ",
+          fmt::format(
+              "The group is online on {}, but the other node cannot take over until you repeat the command",
+              local()));
+      return standby_result_;
     }
     RETURN_IF_ERROR(steps_.run(service_.nodes.back(), "probe", *port));
     result_["tested_from"] = service_.nodes.back();
@@ -127,11 +174,12 @@ class DataMove {
     for (auto& values : reports)
       if (values.contains("plan")) plan.push_back(values["plan"]);
     if (plan.size() == 1) return fail(ErrorCode::not_found, "no node has changes of --move-data to undo");
-    plan.emplace_back("Start the service on the nodes where it ran before.");
     RETURN_IF_ERROR(show_and_ask(
         plan,
         "The service returns to its old data. All changes since the copy stay only on the shared disk"));
     if (options_.dry_run) return {};
+    HOLDFAST_TRY(const auto status, client_.overview(service_timeout));
+    RETURN_IF_ERROR(check_no_maintenance(status, service_));
     RETURN_IF_ERROR(send_command(context_, client_, api::Command::GROUP_OFFLINE, service_.group));
     RETURN_IF_ERROR(steps_.run_everywhere("restore"));
     RETURN_IF_ERROR(steps_.run_everywhere("restart"));
@@ -156,10 +204,7 @@ class DataMove {
     const auto& group = *client::find_named(status.groups(), service_.group);
     if (current.is_online != service_.is_online || current.mount_point != service_.mount_point)
       return fail(ErrorCode::conflict, "the group has changed since the question", 0, "Repeat the command");
-    if (group.maintenance())
-      return fail(
-          ErrorCode::busy, "the group is in maintenance", 0,
-          fmt::format("Run: holdfast cluster maintenance {} --off", shell_word("group:" + group.name())));
+    RETURN_IF_ERROR(check_no_maintenance(status, service_));
     if (group.state_text() == "Offline") return {};
     if (group.state_text() != "Online" && group.state_text() != "PartialOnline")
       return fail(ErrorCode::busy, "the state of the group is " + group.state_text(), 0,
@@ -177,7 +222,8 @@ class DataMove {
       for (const auto& [key, subject, hint] :
            {std::tuple{"ids", "user and group ids",
                        "Change the ids as " HOLDFAST_DOC_DIR "/troubleshooting/README.md describes"},
-            std::tuple{"version", "versions", "Install the same version on every node"}})
+            std::tuple{"version", "versions", "Install the same version on every node"},
+            std::tuple{"port", "ports", "Set the same port in the configuration of every node"}})
         if (reports[i][key] != reports[0][key])
           return fail(ErrorCode::conflict,
                       fmt::format("the {} differ: {} on {}, but {} on {}", subject, reports[0][key], local(),
@@ -203,7 +249,23 @@ class DataMove {
     return plan;
   }
 
-  Status show_and_ask(const std::vector<std::string>& plan, const std::string& consequence) {
+  // Returns the running groups that stop because of Requires or SameNodeAs.
+  Result<std::string> stopped_groups() {
+    HOLDFAST_TRY(const auto status, client_.overview(service_timeout));
+    const auto* group = client::find_named(status.groups(), service_.group);
+    if (!options_.undo && group != nullptr && group->owner() == local()) return std::string();
+    api::WhatIf supposed;
+    api::Command& command = *supposed.add_commands();
+    command.set_verb(options_.undo ? api::Command::GROUP_OFFLINE : api::Command::GROUP_MOVE);
+    command.set_object(service_.group);
+    if (!options_.undo) command.set_target(local());
+    HOLDFAST_TRY(const auto preview, client_.what_if(supposed, service_timeout));
+    return join(preview.stopped());
+  }
+
+  Status show_and_ask(const std::vector<std::string>& plan, std::string consequence) {
+    HOLDFAST_TRY(const auto stopped, stopped_groups());
+    if (!stopped.empty()) consequence += ". This also stops the groups " + in_one_line(stopped);
     result_ = {
         {"group", service_.group}, {"plan", plan}, {"consequence", consequence}, {"warnings", Json::array()}};
     say("Plan:");
@@ -213,6 +275,18 @@ class DataMove {
       say("Dry run: nothing was changed");
     else if (confirm(context_, consequence) != exit_ok)
       return fail(ErrorCode::cancelled, "not confirmed");
+    return {};
+  }
+
+  Status configure_standby(const std::string& node, const std::string& local_checksum) {
+    HOLDFAST_TRY(auto values, steps_.run(node, "configure"));
+    if (values["config"] == local_checksum) return {};
+    const auto text = fmt::format(
+        "The configuration files of {} and {} differ, so clients may fail after a failover. List the files "
+        "with: holdfast group drill {}",
+        local(), node, shell_word(service_.group));
+    result_["warnings"].push_back(text);
+    if (!context_.json) print_warning(context_, text);
     return {};
   }
 
@@ -226,25 +300,22 @@ class DataMove {
       RETURN_IF_ERROR(steps_.run(local(), "copy"));
     }
     // This node is first, so no other node can use the copy while this node can still use the original.
-    HOLDFAST_TRY(auto reports, steps_.run_everywhere("configure"));
-    say(fmt::format("Configured {}. Each node keeps its previous files in {}", join(service_.nodes),
-                    reports[0]["saved"]));
-    for (size_t i = 1; i < reports.size(); ++i) {
-      if (reports[i]["config"] == reports[0]["config"]) continue;
-      const auto text = fmt::format(
-          "The configuration files of {} and {} differ, so clients may fail after a failover. List the files "
-          "with: holdfast group drill {}",
-          local(), service_.nodes[i], shell_word(service_.group));
-      result_["warnings"].push_back(text);
-      if (!context_.json) print_warning(context_, text);
-    }
+    HOLDFAST_TRY(auto own, steps_.run(local(), "configure"));
+    for (size_t i = 1; i < service_.nodes.size(); ++i)
+      if (Status done = configure_standby(service_.nodes[i], own["config"]); !done)
+        standby_result_ = std::move(done);
+    // DataDirectoryCommand keeps an unconfigured standby from starting on its old data.
+    if (!standby_result_ && !service_.checks_data_directory) return fail(standby_result_.error());
+    if (standby_result_)
+      say(fmt::format("Configured {}. Each node keeps its previous files in {}", join(service_.nodes),
+                      own["saved"]));
     RETURN_IF_ERROR(send_command(context_, client_, api::Command::GROUP_ONLINE, service_.group));
     HOLDFAST_TRY(const auto status, client_.overview(service_timeout));
     if (const auto* group = client::find_named(status.groups(), service_.group);
         group == nullptr || group->owner() != local())
       return fail(ErrorCode::conflict, "the group has left this node during its start", 0,
                   "Show the cause with: holdfast why group " + shell_word(service_.group));
-    return reports[0]["port"];
+    return own["port"];
   }
 
   Context& context_;
@@ -253,6 +324,7 @@ class DataMove {
   const Service& service_;
   const Steps& steps_;
   Json result_;
+  Status standby_result_;  // A failed standby must not prolong the outage, so its error is reported last.
 };
 
 }  // namespace
@@ -263,6 +335,7 @@ Status move_data(Context& context, client::Client& client, const Options& option
   HOLDFAST_TRY(const auto clients, parse_clients(options.parameters));
   HOLDFAST_TRY(const auto status, client.status(service_timeout));
   HOLDFAST_TRY(const auto service, find_service(status, options.group));
+  RETURN_IF_ERROR(check_no_maintenance(status, service));
 
   const std::string lock_path = fmt::format("/run/holdfast-prepare-{}.lock", stable_id(options.group));
   const Descriptor lock(open(lock_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
@@ -274,8 +347,7 @@ Status move_data(Context& context, client::Client& client, const Options& option
   const Remote remote(context, options.ssh);
   Steps steps(context, remote, service, clients);
   RETURN_IF_ERROR(steps.load());
-  for (size_t i = 1; i < service.nodes.size(); ++i)
-    RETURN_IF_ERROR(remote.check(service.nodes[i], status.cluster_id()));
+  RETURN_IF_ERROR(check_ssh(remote, status, service));
   DataMove operation(context, client, options, service, steps);
   RETURN_IF_ERROR(options.undo ? operation.undo() : operation.move(clients));
   if (context.json) print_json(context.out, operation.result());

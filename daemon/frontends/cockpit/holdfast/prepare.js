@@ -68,7 +68,8 @@ export function prepareStorage(page, group) {
             const result = await groupPrepare(["--move-data", isDryRun ? "--dry-run" : "--yes", "--", group.name, ...subnet ? [`Clients=${subnet}`] : []]);
             plan = result.plan;
             const remark = isDryRun ? `${result.consequence}. Keep this page open until then.`
-                : `${group.name} is online, and ${result.tested_from} has connected to its virtual IP.`;
+                : `${group.name} is online, and ${result.tested_from} has connected to its virtual IP. ` +
+                    `To return to the original data, run: holdfast group prepare ${group.name} --undo`;
             return { changes: [], warnings: result.warnings, moves: [], remark };
         }
 
