@@ -133,8 +133,16 @@ std::string name_for_every_boot(const std::string& text) {
   if (identity)
     for (const auto& name : names_in("/sys/block"))
       if (is_nvme(name) && identity_of("/sys", name) == *identity) return "/dev/disk/by-id/nvme-" + *identity;
-  if (!identity || !identity->starts_with(network_address)) return text;
-  return "/dev/disk/by-id/wwn-0x" + identity->substr(network_address.size());
+  if (!identity || is_lun_url(text)) return text;
+  if (identity->starts_with(network_address))
+    return "/dev/disk/by-id/wwn-0x" + identity->substr(network_address.size());
+  if (text.starts_with('/')) return text;
+  // The digit is the type of the designator: EUI-64, SCSI name or T10 vendor id.
+  for (const char* prefix : {"scsi-2", "scsi-8", "scsi-1"})
+    for (const auto& link : entries_of("/dev/disk/by-id"))
+      if (link.filename().string().starts_with(prefix) && identify(link).value_or("") == *identity)
+        return link;
+  return text;
 }
 
 }  // namespace holdfast::disk

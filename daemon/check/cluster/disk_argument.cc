@@ -52,7 +52,7 @@ int expand_disk_suffix(Context& context, DiskAccess access, std::string* name) {
       identity.error().message += ". " + unused_disks_text(*list);
     return report(context, identity.error());
   }
-  if (access == DiskAccess::write) {
+  if (access == DiskAccess::write && !disk::has_all_digits(*name, *identity)) {
     const ListedDisk& disk = list->disks.at(*identity);
     const std::string description =
         fmt::format("'{}' is disk {} ({}; use: {}; contents: {})", *name, *identity,
@@ -72,11 +72,15 @@ int expand_disk_suffix(Context& context, DiskAccess access, std::string* name) {
 
 void warn_of_absent_disks(Context& context, const std::vector<api::Command>& commands) {
   std::set<std::string> absent;
+  const auto check = [&](const std::string& name) {
+    if (const auto identity = disk::identify(name); identity && !disk::find_paths(*identity))
+      absent.insert(*identity);
+  };
   for (const auto& command : commands)
-    for (const auto& property : command.properties())
-      if (property.name() == "Device" && !property.value().empty())
-        if (const auto identity = disk::identify(property.value()); identity && !disk::find_paths(*identity))
-          absent.insert(*identity);
+    for (const auto& property : command.properties()) {
+      if (property.name() == "Device" && !property.value().empty()) check(property.value());
+      if (property.name() == "Witnesses") std::ranges::for_each(property.list(), check);
+    }
   if (absent.empty()) return;
   const auto list = list_disks(context);
   if (!list)

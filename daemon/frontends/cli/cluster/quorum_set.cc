@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "base/disk_identity.h"
+#include "base/text/wwn.h"
 #include "base/witness_name.h"
 #include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
@@ -19,7 +20,10 @@ namespace {
 
 // A present witness keeps its name, because a dead disk cannot be resolved.
 std::string witness_name(const std::string& typed, const std::vector<std::string>& present) {
-  return is_file_witness(typed) || is_in(typed, present) ? typed : disk::name_for_every_boot(typed);
+  if (is_file_witness(typed) || is_in(typed, present)) return typed;
+  const std::string identity = disk::parse_wwn(typed);
+  const auto same = std::ranges::find(present, identity, disk::parse_wwn);
+  return identity.empty() || same == present.end() ? disk::name_for_every_boot(typed) : *same;
 }
 
 Status test_new_device(const Context& c, const std::string& device) {
@@ -101,6 +105,7 @@ int change_witnesses(Context& c, const std::vector<std::string>& typed, const st
 
   const SetPreview preview = preview_set(*status, devices);
   if (!c.json) c.out << preview.text << std::flush;
+  warn_of_absent_disks(c, {command});
   if (const int no = confirm(c, preview.formatted.empty() ? "This sets the witnesses of the quorum"
                                                           : fmt::format("This overwrites {} with the quorum",
                                                                         join(preview.formatted))))
