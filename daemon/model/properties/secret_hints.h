@@ -15,9 +15,9 @@ inline bool suggests_secret(const std::string& name, const std::string& value) {
   const std::string text = to_lower_ascii(name + "= " + value);
   const bool has_login = value.find('@', value.find_first_of(":/")) != std::string::npos;
   return has_login || is_fence_credential(name) || names_a_secret(text) ||
-         std::ranges::any_of(
-             std::array{"pass", "pwd", "pw=", "key=", "auth", "login", "cookie", "hmac", " -p"},
-             [&](const char* word) { return text.find(word) != std::string::npos; });
+         std::ranges::any_of(std::array{"pass", "pwd", "pw=", "key=", "key ", "auth", "login", "cookie",
+                                        "hmac", " -p", " -u", "%"},
+                             [&](const char* word) { return text.find(word) != std::string::npos; });
 }
 
 }  // namespace holdfast::core

@@ -19,5 +19,11 @@ TEST(SecretHints, AMessageLosesTheSecretsInsideParametersAndKeepsPaths) {
             "pgrep ***; *** *** /etc/auth");
 }
 
+TEST(SecretHints, FindsASecretInAnOption) {
+  for (const char* value : {"--api-key S3C", "-u bob:S3C", "user=a%S3C"})
+    EXPECT_TRUE(suggests_secret("options", value)) << value;
+  EXPECT_FALSE(suggests_secret("options", "noatime"));
+}
+
 }  // namespace
 }  // namespace holdfast::core
