@@ -87,11 +87,14 @@ void validate_commands(const std::string& disk, const DiskPart& part, CheckRepor
     if (!step.text().empty()) report->remarks.push_back(fmt::format("On {}, {}", part.node, step.text()));
 }
 
-Status record_fencing_test(const Context& context, bool has_passed) {
+Status record_fencing_test(const Context& context, const std::vector<CheckedNode>& members, bool has_passed) {
   namespace result = core::test_result;
   Context own = context;
   HOLDFAST_TRY(auto client, connect(own));
+  std::string ids;
+  for (const CheckedNode& node : members) append_item(ids, ",", std::to_string(node.status.node_id()));
   core::Edit edit;
+  edit.set(result::fencing_key, result::nodes, ids);
   edit.set(result::fencing_key, result::name, has_passed ? result::passed : result::failed);
   return client.transact(edit.done(), "Tested fencing", service_timeout).map([](auto&&) {});
 }
@@ -170,7 +173,7 @@ Status exercise_disk(const Context& context, const std::vector<CheckedNode>& nod
     const DiskPart lost = held.get(), won = taken.get();
     validate_exercise(shown, lost, won, report);
   }
-  if (const Status stored = record_fencing_test(context, report->findings.size() == sound); !stored)
+  if (const Status stored = record_fencing_test(context, members, report->findings.size() == sound); !stored)
     report->remarks.push_back("Warning: Cannot record the result of the fencing test: " +
                               stored.error().text());
   return {};

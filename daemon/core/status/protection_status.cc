@@ -29,18 +29,18 @@ api::Warning quorum_dependence(const api::Status& status, const Survival& surviv
                       "Show the witnesses with: holdfast quorum status");
 }
 
-// Returns the nodes that the group has left within FailoverPeriod, if its last move followed a failure.
+// Returns the nodes on which the last stay of the group ended with a failure, within FailoverPeriod.
 NodeSet nodes_of_last_failures(const Situation& now, const api::GroupStatus& group) {
-  if (group.owner_cause() != owner_cause::resource) return {};
-  const Tree::Key& key = now.tree.key(group_path(group.name()));
-  auto moves = read_history(now.tree, group.name());
+  const uint64_t period_ms = failover::failover_period_ms(now.tree.key(group_path(group.name())));
   NodeSet nodes;
-  // The return from a failed move does not count as a failover.
-  for (uint64_t count = std::max<uint64_t>(recent_failovers(key, now.wall_ms), 1);
-       count > 0 && !moves.empty(); --count, moves.pop_back())
-    if (!moves.back().from.is_none() &&
-        within_span(moves.back().wall_ms, failover::failover_period_ms(key), now.wall_ms))
-      nodes.add(moves.back().from);
+  for (const auto& move : read_history(now.tree, group.name())) {
+    const std::string& cause =
+        move.generation == group.generation() && move.cause.empty() ? group.owner_cause() : move.cause;
+    if (!move.from.is_none() && cause == owner_cause::resource &&
+        within_span(move.wall_ms, period_ms, now.wall_ms))
+      nodes.add(move.from);
+    if (!move.to.is_none()) nodes.remove(move.to);
+  }
   return nodes;
 }
 
@@ -51,11 +51,10 @@ std::string takeover_problem(const Situation& now, const std::string& group) {
   for (const std::string& name : {group, now.relations().placed_with(group)})
     if (failover::read_group(now.tree, name).maintenance)
       return fmt::format("group '{}' is in maintenance, and does not fail over", name);
-  const std::string awaited =
-      failover::awaited_group(now.tree, failover::read_group(now.tree, group), now.members, {}, now.wall_ms);
-  return awaited.empty()
-             ? ""
-             : fmt::format("a start would wait for group '{}', which is not online (Dependencies)", awaited);
+  for (const auto& resource : now.tree.resources_of(group))
+    if (now.tree.get(resource_path(resource), cluster::Maintenance))
+      return fmt::format("resource '{}' is in maintenance, and would not start", resource);
+  return {};
 }
 
 // Asks the question of a takeover. The scheduler would also try a node that is not ready, but such a node
@@ -65,12 +64,18 @@ std::string find_standby(const Situation& now, api::GroupStatus* group) {
   const NodeSet failed_on = nodes_of_last_failures(now, *group);
   auto question =
       now.snapshot().joint_question(group->name(), PlacementCause::node_failure, NodeSet::of(owner));
+  auto supposed = failover::read_group(now.tree, group->name());
   std::string next;
   for (auto& node : question.nodes) {
     if (node.fitness.unfit == Unfit::paused || node.fitness.unfit == Unfit::draining)
       next = "Resume the node with: holdfast node resume " + node.name;
     if (!node.fitness.ok()) continue;
-    if (!node.out_of_reach.empty() || node.connectivity != 0) {
+    supposed.owner = node.id;
+    if (const auto awaited = failover::awaited_group(now.tree, supposed, now.members, {}, now.wall_ms);
+        !awaited.empty()) {
+      node.fitness = {Unfit::unsuitable,
+                      fmt::format("would wait for group '{}', which is not online (Dependencies)", awaited)};
+    } else if (!node.out_of_reach.empty() || node.connectivity != 0) {
       node.fitness = {Unfit::unsuitable, node.penalty_text()};
     } else if (failed_on.contains(node.id)) {
       node.fitness = {Unfit::unsuitable, fmt::format("has failed to run '{}'", group->name())};
@@ -90,23 +95,67 @@ std::string find_standby(const Situation& now, api::GroupStatus* group) {
   return reasons.empty() ? "Add a node. See: holdfast setup --help" : next;
 }
 
-// A group cannot outlive its node if it needs a group that cannot.
-void spread_to_dependents(const Tree& tree, api::Status* status) {
-  std::multimap<std::string, api::GroupStatus*> dependents;
-  std::vector<const api::GroupStatus*> open;
-  for (auto& group : *status->mutable_groups()) {
-    if (group.standby().empty()) open.push_back(&group);
-    for (const auto field : {group::Requires, group::Dependencies})
-      for (const auto& needed : tree.get(group_path(group.name()), field)) dependents.emplace(needed, &group);
-  }
-  for (size_t i = 0; i < open.size(); ++i)
-    for (auto [entry, end] = dependents.equal_range(open[i]->name()); entry != end; ++entry) {
-      api::GroupStatus* group = entry->second;
-      if (group->standby().empty() || group->owner() != open[i]->owner()) continue;
-      group->clear_standby();
-      group->set_standby_problem(fmt::format("the needed group '{}' has no standby", entry->first));
-      open.push_back(group);
+// Finds the groups that cannot outlive their node, because they need a group that would stop.
+class DependentGroups {
+ public:
+  DependentGroups(const Situation& now, const api::Status& status) : now_(now) {
+    for (const auto& group : status.groups()) {
+      groups_[group.name()] = &group;
+      for (const auto& needed : now.tree.get(group_path(group.name()), group::Dependencies))
+        waiting_.emplace(needed, group.name());
     }
+  }
+
+  // Maps each group that would be down without the node to the first group that it lacks.
+  std::map<std::string, std::string> lost_with(const std::string& node) const {
+    std::map<std::string, std::string> lost;
+    auto open = homeless_without(node);
+    for (const auto& name : open) lost[name] = "";
+    for (size_t i = 0; i < open.size(); ++i) {
+      const std::string needed = open[i];
+      auto names = now_.relations().of(needed).dependents;
+      // Dependencies delays only a start.
+      for (auto [entry, end] = waiting_.equal_range(needed); entry != end; ++entry)
+        if (groups_.at(entry->second)->owner() == node) names.push_back(entry->second);
+      for (const auto& name : names)
+        if (lost.try_emplace(name, needed).second) open.push_back(name);
+    }
+    return lost;
+  }
+
+ private:
+  // An instance is not included, because its dependents use the instance of their next node.
+  std::vector<std::string> homeless_without(const std::string& node) const {
+    std::vector<std::string> names;
+    for (const auto& [name, group] : groups_) {
+      if (group->owner() != node || !group->instance_of().empty()) continue;
+      if (group->standby().empty()) names.push_back(name);
+      for (const auto& displaced : now_.relations().of(name).displaces)
+        if (const auto other = groups_.find(displaced);
+            other != groups_.end() && other->second->owner() == group->standby() &&
+            (other->second->standby().empty() || other->second->standby() == node))
+          names.push_back(displaced);
+    }
+    return names;
+  }
+
+  const Situation& now_;
+  std::map<std::string, const api::GroupStatus*> groups_;
+  std::multimap<std::string, std::string> waiting_;  // The reverse of Dependencies.
+};
+
+void spread_to_dependents(const Situation& now, api::Status* status) {
+  const DependentGroups dependents(now, *status);
+  std::map<std::string, std::map<std::string, std::string>> lost;  // by node
+  for (const auto& node : status->nodes()) lost[node.name()] = dependents.lost_with(node.name());
+  for (auto& group : *status->mutable_groups()) {
+    const auto& with_owner = lost[group.owner()];
+    const auto found = with_owner.find(group.name());
+    if (group.standby().empty() || found == with_owner.end()) continue;
+    group.clear_standby();
+    group.set_standby_problem(
+        fmt::format("the needed group '{}' would be down without node '{}'", found->second, group.owner()));
+  }
 }
 
 void find_standbys(const Situation& now, api::Status* status) {
@@ -133,7 +182,7 @@ void find_standbys(const Situation& now, api::Status* status) {
     found.set_code(finding::no_standby);
     found.set_group(group.name());
   }
-  spread_to_dependents(now.tree, status);
+  spread_to_dependents(now, status);
 }
 
 void add_finding(api::Status* status, const char* code, std::string text, std::string next) {
@@ -150,13 +199,22 @@ void describe_failover_tests(const Tree& tree, api::Status* status) {
     add_finding(status, finding::failover_untested,
                 fmt::format("the next move of {} is not tested", some_names(unmoved)),
                 "Test it, with a short outage: holdfast group move " + shell_word(unmoved.front()));
+}
+
+void describe_fencing_test(const Tree& tree, api::Status* status) {
+  const auto tested = split(tree.text(test_result::fencing_key, test_result::nodes), ',');
+  std::vector<std::string> untested;
+  for (const auto& node : status->nodes())
+    if (!is_in(std::to_string(node.id()), tested)) untested.push_back(node.name());
   const auto is_disk = [](const auto& resource) { return resource.type() == physical_disk::type_name; };
   if (const std::string result = tree.text(test_result::fencing_key, test_result::name);
       result == test_result::failed)
     add_finding(status, finding::fencing_test_failed, "the last fencing test failed",
                 "Correct the array, then repeat: holdfast cluster check --disk SPARE");
-  else if (result.empty() && status->nodes_size() > 1 && std::ranges::any_of(status->resources(), is_disk))
-    add_finding(status, finding::fencing_untested, "no fencing test is recorded",
+  else if (!untested.empty() && status->nodes_size() > 1 && std::ranges::any_of(status->resources(), is_disk))
+    add_finding(status, finding::fencing_untested,
+                result.empty() ? "no fencing test is recorded"
+                               : "the last fencing test did not include " + some_names(untested),
                 "Test it on an empty LUN: holdfast cluster check --disk SPARE");
 }
 
@@ -181,6 +239,7 @@ void describe_protection(const ClusterContext& context, api::Status* status) {
   if (!is_seen_from_member(*status)) return;
   find_standbys(Situation(context), status);
   describe_failover_tests(context.tree, status);
+  describe_fencing_test(context.tree, status);
   describe_alert_tests(context.tree, status);
 }
 

@@ -24,6 +24,7 @@ struct Service {
   std::vector<const api::ResourceStatus*> resources;
   std::vector<std::string> instances;  // The members on which an instance of a parallel group runs.
   std::string in_maintenance;          // The group or one of its instances, if any.
+  std::string resource_in_maintenance;
 };
 
 bool is_online(const api::ResourceStatus* resource) {
@@ -92,21 +93,24 @@ class Assessor {
             first_of({of_cluster(warning::cluster_maintenance), of_owner(warning::node_maintenance),
                       of_owner(warning::node_away), own(warning::group_under_repair)}))
       return Assessment{ServiceState::maintenance, problem};
-    const auto of = [](const char* kind, const std::string& name) {
+    const bool runs = group_.state_text().ends_with("Online");
+    const auto of = [&](const char* kind, const std::string& name) {
       return Assessment{ServiceState::maintenance, nullptr,
-                        fmt::format("a failure of {} '{}' causes no restart", kind, name),
+                        runs ? fmt::format("a failure of {} '{}' causes no restart", kind, name)
+                             : fmt::format("the group is {}, and Holdfast does not start {} '{}'",
+                                           group_.state_text(), kind, name),
                         fmt::format("Leave maintenance with: holdfast cluster maintenance --off {}:{}", kind,
                                     shell_word(name))};
     };
     if (!service_.in_maintenance.empty()) return of("group", service_.in_maintenance);
-    const auto excused = std::ranges::find_if(service_.resources, &api::ResourceStatus::maintenance);
     const auto has_failed = [](const auto* resource) {
       return resource->state_text() == "Failed" && !resource->maintenance();
     };
-    if (excused == service_.resources.end() || group_.state_text() == "Offline" ||
-        std::ranges::any_of(service_.resources, has_failed))
+    if (service_.resource_in_maintenance.empty() || std::ranges::any_of(service_.resources, has_failed))
       return std::nullopt;
-    return of("resource", (*excused)->name());
+    Assessment found = of("resource", service_.resource_in_maintenance);
+    if (group_.state_text() != "Offline") return found;
+    return down(problems_.add(warning::group_offline, found.cause + ", which is in maintenance", found.next));
   }
 
   Assessment protection_of_instances() {
@@ -239,12 +243,18 @@ std::map<std::string, Service> services_of(const api::Status& status) {
   std::vector<std::string> members;
   for (const auto& node : status.nodes())
     if (is_member(node)) members.push_back(node.name());
+  std::map<std::string, std::string> service_names;  // by group
   for (const auto& group : status.groups()) {
-    Service& service = services[group.instance_of().empty() ? group.name() : group.instance_of()];
+    service_names[group.name()] = group.instance_of().empty() ? group.name() : group.instance_of();
+    Service& service = services[service_names[group.name()]];
     if (group.maintenance() && service.in_maintenance.empty()) service.in_maintenance = group.name();
     if (group.instance_of().empty()) service.group = &group;
   }
-  for (const auto& resource : status.resources()) services[resource.group()].resources.push_back(&resource);
+  for (const auto& resource : status.resources()) {
+    services[resource.group()].resources.push_back(&resource);
+    if (resource.maintenance())
+      services[service_names[resource.group()]].resource_in_maintenance = resource.name();
+  }
   for (const auto& group : status.groups())
     if (!group.instance_of().empty() && is_in(group.owner(), members) &&
         (group.state_text() == "Online" ||

@@ -178,7 +178,8 @@ std::vector<HealthProblem> ProblemList::grouped() {
     else
       shown.push_back(&problem);
   std::ranges::stable_sort(shown, {}, [](const HealthProblem* problem) {
-    return std::pair(problem->severity, problem->services.empty());
+    // An offline group often only waits for a failed group.
+    return std::tuple(problem->severity, problem->services.empty(), problem->code == warning::group_offline);
   });
   std::vector<HealthProblem> out;
   std::map<std::string, std::vector<size_t>> places;  // by code

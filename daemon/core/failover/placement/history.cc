@@ -21,7 +21,7 @@ std::string history_path(const std::string& group) {
 void add_to_history(Edit* edit, const Tree& tree, const std::string& group, const OwnerChange& change,
                     size_t groups) {
   const std::string path = history_path(group);
-  const size_t size = change.reason.size() + change.question.size() + entry_overhead;
+  const size_t size = change.reason.size() + change.cause.size() + change.question.size() + entry_overhead;
   const size_t keep = std::min(entries_max, bytes_max / std::max<size_t>(1, groups) / size);
   auto names = tree.children(path);
   std::sort(names.begin(), names.end(), [](const auto& a, const auto& b) {
@@ -34,7 +34,8 @@ void add_to_history(Edit* edit, const Tree& tree, const std::string& group, cons
   edit->set(entry, history::Time, change.wall_ms)
       .set(entry, history::From, change.from.value)
       .set(entry, history::To, change.to.value)
-      .set(entry, history::Reason, change.reason);
+      .set(entry, history::Reason, change.reason)
+      .set(entry, group::OwnerCause, change.cause);
   if (!change.question.empty()) edit->set(entry, history::Question, change.question);
 }
 
@@ -44,7 +45,7 @@ std::vector<OwnerChange> read_history(const Tree& tree, const std::string& group
     const Tree::Key& key = tree.key(history_path(group) + "/" + name);
     out.push_back({to_number<uint64_t>(name).value_or(0), key.get(history::Time),
                    NodeId{key.get(history::From)}, NodeId{key.get(history::To)}, key.get(history::Reason),
-                   key.get(history::Question)});
+                   key.get(history::Question), key.get(group::OwnerCause)});
   }
   std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.generation < b.generation; });
   return out;

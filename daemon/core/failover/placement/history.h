@@ -14,7 +14,8 @@ struct OwnerChange {
   uint64_t wall_ms = 0;
   NodeId from, to;
   std::string reason;
-  std::string question;  // See placement_text.h. Empty if the destination was given.
+  std::string question;    // See placement_text.h. Empty if the destination was given.
+  std::string cause = {};  // An owner_cause. Releases before 0.4.0 record none.
 };
 
 // `groups` is the number of groups that share the limit.

@@ -52,7 +52,8 @@ void supervise_move(Subject& s, NodeId to, bool is_planned) {
 }
 
 // Every change of owner goes through this function.
-bool change_owner(Subject& s, NodeId to, const std::string& reason, const std::string& question) {
+bool change_owner(Subject& s, NodeId to, const std::string& cause, const std::string& reason,
+                  const std::string& question) {
   HOLDFAST_ASSERT(s.now.members.contains(to));
   HOLDFAST_ASSERT(s.group.released() || !s.now.members.contains(s.group.owner));  // R2
   s.edit.require_key(node_path(to));
@@ -66,7 +67,7 @@ bool change_owner(Subject& s, NodeId to, const std::string& reason, const std::s
   s.edit.set(s.path, group::Reason, reason);
   add_to_history(&s.edit, s.tree, s.group.name,
                  {s.group.generation + 1, s.now.wall_ms, s.group.owner, to, reason,
-                  question.empty() ? s.key.get(group::MoveQuestion) : question},
+                  question.empty() ? s.key.get(group::MoveQuestion) : question, cause},
                  s.now.snapshot().group_count());
   s.drop({group::MoveTo, group::MoveReason, group::MoveQuestion, group::FailoverRequested,
           group::ReleasedGeneration, group::StuckGeneration, group::ColdStartSince,
@@ -84,8 +85,9 @@ bool take_over(Subject& s, const Admission& admission, const std::string& reason
   if (!s.group.owner.is_none()) s.rely_on(node_path(s.group.owner), {node::Joins});  // R2
   if (!is_first && s.key.get(group::Priority) == 0) s.edit.set(s.path, group::PersistentState, uint64_t{0});
   supervise_move(s, admission.to, false);
-  s.set_owner_cause(is_first ? owner_cause::planned : owner_cause::node);
-  return change_owner(s, admission.to, reason, admission.question);
+  const char* cause = is_first ? owner_cause::planned : owner_cause::node;
+  s.set_owner_cause(cause);
+  return change_owner(s, admission.to, cause, reason, admission.question);
 }
 
 bool finish_move(Subject& s, NodeId to, const std::string& reason) {
@@ -93,7 +95,7 @@ bool finish_move(Subject& s, NodeId to, const std::string& reason) {
   const bool has_cause = s.key.get(group::OwnerCauseGeneration) == s.group.generation + 1;
   supervise_move(s, to, !has_cause || s.key.get(group::OwnerCause) == owner_cause::connectivity);
   if (!has_cause) s.set_owner_cause(owner_cause::planned);
-  return change_owner(s, to, reason, {});
+  return change_owner(s, to, has_cause ? s.key.get(group::OwnerCause) : owner_cause::planned, reason, {});
 }
 
 bool cancel_move(Subject& s, const std::string& cause) {

@@ -5,6 +5,7 @@
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/status/status_text.h"
 #include "model/health/health.h"
+#include "model/health/problem_list.h"
 #include "ops/history/event_kinds.h"
 #include "ops/history/events.h"
 #include "ops/history/plain_events.h"
@@ -23,6 +24,12 @@ int with_status(Context& context, Use use, Whom whom = Whom::member, bool proper
   const Progress progress(context, *client, "Reading the status");
   auto status = properties ? client->status(service_timeout) : client->overview(service_timeout);
   if (!status) return report_service(context, status.error());
+  if (whom == Whom::member && !context.json && !core::is_seen_from_member(*status))
+    print_warning(
+        context,
+        fmt::format(
+            "Node '{}' is not a member, so its answer is incomplete. Show the cause with: holdfast status",
+            status->node_name()));
   return use(*status);
 }
 

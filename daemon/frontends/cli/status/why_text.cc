@@ -4,6 +4,8 @@
 #include <sstream>
 
 #include "base/error.h"
+#include "holdfast/named.h"
+#include "model/codes/codes.h"
 #include "model/codes/released_text.h"
 #include "model/health/health.h"
 #include "ops/session/output.h"
@@ -19,7 +21,10 @@ std::string why_summary(const api::Explanation& why, const api::Status& status) 
   if (health == services.end()) return fmt::format("Group '{}' is {}\n", why.group(), state);
   return fmt::format("Group '{}' is {}\n{}State: {}\n", why.group(),
                      in_one_line(with_reason(core::words_of(health->state), health->cause)),
-                     health->next.empty() ? "" : "  next: " + in_one_line(health->next) + "\n", state);
+                     health->next.empty() || health->next.find("holdfast why group") != std::string::npos
+                         ? ""
+                         : "  next: " + in_one_line(health->next) + "\n",
+                     state);
 }
 
 // Returns the sentences of `text` that `shown` lacks.
@@ -35,9 +40,12 @@ std::string new_sentences(std::string_view text, const std::string& shown) {
 
 // Placement uses an unready node as a last resort, but the drill fails on it.
 bool is_node_ready(const api::Status& status, const std::string& name, const std::string& group_name) {
-  const auto node = std::ranges::find(status.nodes(), name, &api::NodeStatus::name);
-  const auto group = std::ranges::find(status.groups(), group_name, &api::GroupStatus::name);
-  if (node == status.nodes().end() || group == status.groups().end()) return true;
+  const auto* node = client::find_named(status.nodes(), name);
+  const auto* group = client::find_named(status.groups(), group_name);
+  if (node == nullptr || group == nullptr) return true;
+  if (group->owner() != name && group->state_text() == "Online" && group->standby().empty() &&
+      !group->standby_problem().empty() && group->owner_cause() == core::owner_cause::resource)
+    return false;
   if (group->owner() == name && group->state_text() == "Failed") return false;
   return std::ranges::none_of(node->readiness_problems(), [&](const auto& problem) {
     return problem.resource().empty() || is_in(problem.resource(), group->resources());
