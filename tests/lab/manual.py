@@ -38,10 +38,16 @@ def has_line(output, expected):
     return any(re.fullmatch(pattern, " ".join(line.split())) for line in output.splitlines())
 
 
+def show_progress(_, data):
+    print(data.decode(errors="replace"), end="")
+
+
 def on_terminal(node, command, answers):
     """Returns the screen, with each answer after its question."""
     script = shlex.quote("stty cols 200; " + command)
-    output = node.check(f"script -E never -qec {script} /dev/null", timeout=1800, stdin="".join(f"{answer}\n" for answer in answers).encode())
+    status, output, _ = node.run(f"script -E never -qec {script} /dev/null", timeout=1800, on_output=show_progress,
+                                 stdin="".join(f"{answer}\n" for answer in answers).encode())
+    assert status == 0, output
     remaining = iter(answers)
     return QUESTION.sub(lambda question: f"{question[0]}{next(remaining)}\n", output.replace("\r", ""))
 

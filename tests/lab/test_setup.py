@@ -4,7 +4,7 @@ import shlex
 
 import pytest
 from holdfast_lab.array import Array
-from manual import SLOW_SETUP, SLOW_SSH
+from manual import SLOW_SETUP, SLOW_SSH, show_progress
 from setup_result import SERVERS, check_cluster, prepare_servers
 
 LAB = {**SERVERS, "nodes": 3, "luns": (64, 512, 64)}
@@ -32,7 +32,7 @@ def command(lab, hosts=PAIR, quorum=0):
 
 
 def run(node, line, status=0):
-    result = node.run(f"exec 2>&1; {line}", timeout=1800, on_output=lambda _, data: print(data.decode(errors="replace"), end=""))
+    result = node.run(f"exec 2>&1; {line}", timeout=1800, on_output=show_progress)
     assert result.rc == status
     assert "s3cret" not in result.out and "hf1." not in result.out
     return result.out
@@ -116,3 +116,9 @@ def test_a_third_node_joins_while_a_group_runs(lab, first):
     run(first, command(lab, [*PAIR, "node3"]))
     check_cluster(lab, [*PAIR, "node3"])
     assert first.check(processes) == before
+
+
+def test_the_status_names_a_node_without_the_module(lab, first):
+    lab.nodes[2].check("systemctl stop holdfastd && rm $(modinfo -n holdfast) && rmmod holdfast && systemctl start holdfastd", timeout=300)
+    head = first.wait("the status names the cause", "holdfast status | head -5 | grep -B4 \"module is missing on 'node3'\"", 300, 5)
+    assert "job is protected" in head

@@ -3,6 +3,9 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text/shell_word.h"
+#include "model/codes/codes.h"
+#include "model/health/problem_kinds.h"
+#include "model/health/test_results.h"
 
 namespace holdfast::setup {
 namespace {
@@ -23,7 +26,7 @@ if [ -e "$config" ]; then
   systemctl -q is-active holdfastd; fact active
   holdfast --json cluster status; fact status
   holdfast --json db get "$setup_key"; fact progress
-  holdfast db get checks/fencing Result; fact fencing
+  holdfast --json db get "$fencing_key"; fact fencing
 fi
 grep '^device = "/dev/disk/' "$config.pending"; fact pending
 modprobe -n holdfast; fact module
@@ -51,7 +54,9 @@ elif rules=$(ufw status; nft -s list ruleset; grep -q . /proc/net/ip_tables_name
   case $rules in
     *7420*7422* | *7422*7420*) ;;
     'Status: active'*) echo ufw ;;
-    *'chain INPUT'* | *'-A INPUT'* | *'-P INPUT DROP'*) echo iptables ;;
+    *'chain INPUT'* | *'-A INPUT'* | *'-P INPUT DROP'*)
+      echo iptables
+      case $rules in *'table inet'*'hook input'*) echo nft ;; esac ;;
     *'hook input'*drop* | *'hook input'*reject*) echo nft ;;
   esac; fact firewall
 fi
@@ -117,7 +122,7 @@ Iscsi parse_iscsi(Facts& facts) {
   return iscsi;
 }
 
-// This function and the next throw Json::exception.
+// This function and the next two throw Json::exception.
 Disks parse_disks(const Json& list) {
   Disks disks;
   for (const Json& disk : list.at("disks"))
@@ -128,27 +133,39 @@ Disks parse_disks(const Json& list) {
   return disks;
 }
 
+void parse_problems(const Json& status, Cluster* cluster) {
+  using namespace core::warning;
+  for (const Json& warning : status.at("warning_details"))
+    if (warning.at("code") == node_not_joined)
+      cluster->pending_nodes.insert(warning.at("node").get<std::string>());
+  for (const Json& problem : status.at("health").at("problems"))
+    if (is_in(problem.at("code").get<std::string>(),
+              std::array{node_not_ready, witness_failed, witness_lost, core::finding::network_down,
+                         core::finding::fencing_test_failed}))
+      cluster->problems.push_back(problem.at("text").get<std::string>() + ". " +
+                                  problem.at("next").get<std::string>());
+}
+
 void parse_status(const Json& status, Facts& facts, Host* host) {
   if (status.at("node_name") != host->name || status.at("phase") != "member") return;
   Cluster& cluster = host->cluster.emplace();
   const Json progress = facts["progress"].ok() ? Json::parse(facts["progress"].text) : Json::object();
   cluster.witnesses_pending = progress.value("Witnesses", "") == "pending";
-  const int tested_below = to_number<int>(progress.value("TestedBelow", "")).value_or(0);
+  const Json fencing = facts["fencing"].ok() ? Json::parse(facts["fencing"].text) : Json::object();
+  const bool has_passed = fencing.value(core::test_result::name, "") == core::test_result::passed;
+  const auto tested = split(fencing.value(core::test_result::nodes, ""), ',');
   for (const Json& node : status.at("nodes")) {
     const std::string name = node.at("name");
     for (const Json& text : node.at("addresses"))
       if (const auto address = parse_network_address(text.get<std::string>()))
         cluster.nodes[name].push_back(*address);
     if (name == host->name) node.at("protection_codes").get_to(host->protection);
-    if (node.at("id").get<int>() < tested_below && facts["fencing"].text != "failed")
-      cluster.tested_nodes.insert(name);
+    if (has_passed && is_in(node.at("id").dump(), tested)) cluster.tested_nodes.insert(name);
   }
-  for (const Json& witness : status.at("quorum").at("witnesses")) {
+  for (const Json& witness : status.at("quorum").at("witnesses"))
     cluster.witnesses.push_back(witness.at("device"));
-    if (witness.at("state") == "lost" || witness.at("state") == "unreachable")
-      cluster.failed_witnesses.push_back(witness.at("device"));
-  }
   if (cluster.witnesses.empty()) cluster.witnesses.push_back(status.at("quorum").at("device"));
+  parse_problems(status, &cluster);
 }
 
 void parse_system(Facts& facts, Host* host) {
@@ -167,7 +184,7 @@ void parse_system(Facts& facts, Host* host) {
   host->softdog_at_boot = facts["softdog_at_boot"].ok();
   host->multipath_active = facts["multipath_active"].ok();
   host->multipath_strict = facts["multipath_strict"].ok();
-  host->other_firewall = facts["firewall"].text;
+  if (!facts["firewall"].text.empty()) host->other_firewalls = split(facts["firewall"].text, '\n');
   host->dynamic_addresses = split(facts["dynamic"].text, '\n');
   for (const auto& line : split(facts["zones"].text, '\n'))
     if (const auto words = split(line, ' '); words.size() == 2) host->closed_zones[words[0]] = words[1];
@@ -178,8 +195,8 @@ void parse_system(Facts& facts, Host* host) {
 
 std::string facts_script(const std::vector<std::string>& portals) {
   std::string script = R"sh(exec 2>/dev/null; fact() { printf '\n== %s %s\n' "$1" $?; }; fact start; )sh";
-  script +=
-      fmt::format("config={} setup_key={} softdog_file={}\n", default_config_path, setup_key, softdog_file);
+  script += fmt::format("config={} setup_key={} fencing_key={} softdog_file={}\n", default_config_path,
+                        setup_key, core::test_result::fencing_key, softdog_file);
   // Unlike "discovery", the mode "discoverydb" keeps an existing discovery record.
   for (const auto& portal : portals)
     script += fmt::format(

@@ -11,8 +11,7 @@
 
 namespace holdfast::setup {
 
-// The nodes with an id below its value TestedBelow have passed the fencing test. Ids are never reused.
-// Witnesses is "pending" from the addition of a node until setup has adapted the witnesses.
+// Its value Witnesses is "pending" from the addition of a node until setup has adapted the witnesses.
 inline constexpr const char* setup_key = "checks/setup";
 inline constexpr const char* softdog_file = "/etc/modules-load.d/holdfast-watchdog.conf";
 
@@ -42,8 +41,10 @@ using Disks = std::map<std::string, Disk>;  // by identity
 
 struct Cluster {
   std::map<std::string, std::vector<NetworkAddress>> nodes;  // Includes nodes that have not joined yet.
-  std::vector<std::string> witnesses, failed_witnesses;
+  std::vector<std::string> witnesses;
+  std::vector<std::string> problems;  // From the status, with their next steps.
   std::set<std::string> tested_nodes;
+  std::set<std::string> pending_nodes = {};  // They were added, but have never joined.
   bool witnesses_pending = false;
 };
 
@@ -58,7 +59,7 @@ struct Host : ops::CheckedHost {
   bool watchdog_exists = false, watchdog_busy = false, softdog_loaded = false, softdog_at_boot = false;
   bool multipath_active = false, multipath_strict = false;
   std::map<std::string, std::string> closed_zones;  // Maps interfaces to firewalld zones without the service.
-  std::string other_firewall;                       // "ufw", "nft" or "iptables", if it has no rule for us.
+  std::vector<std::string> other_firewalls;         // "ufw", "nft" or "iptables", if it has no rule for us.
   std::vector<std::string> dynamic_addresses;
   Iscsi iscsi;
   Disks disks;

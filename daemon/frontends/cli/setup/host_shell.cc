@@ -31,6 +31,7 @@ bool is_this_machine(const std::string& host) {
 }
 
 Result<Host> inspect_host(ops::Context& context, const Options& options, const std::string& name) {
+  const int64_t begin_ms = context.environment.unix_time() * 1000;
   HOLDFAST_TRY(const auto outcome, run_on_host(context, options, name, facts_script(options.portals)));
   if (outcome.exit_code != 0) {
     const std::string output = trim(outcome.output);
@@ -39,7 +40,9 @@ Result<Host> inspect_host(ops::Context& context, const Options& options, const s
                 "Run there: holdfast host check");
   }
   HOLDFAST_TRY(Host host, parse_facts(name, outcome.output));
-  host.clock_ahead_ms = host.facts.time_ms - context.environment.unix_time() * 1000;
+  // A slow answer must not count as a clock difference.
+  const int64_t end_ms = std::max<int64_t>(begin_ms, context.environment.unix_time() * 1000);
+  host.clock_ahead_ms = host.facts.time_ms - std::clamp(host.facts.time_ms, begin_ms, end_ms);
   return host;
 }
 

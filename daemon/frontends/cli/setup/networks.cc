@@ -87,17 +87,24 @@ Result<Addresses> choose_addresses(const Hosts& hosts, const Options& options) {
   return addresses;
 }
 
+bool has_network(const Host& host, const Addresses& addresses, const std::string& option) {
+  const auto parts = split(option.substr(0, option.find('/')), '=');
+  const ops::HostNetwork* wanted = parts.size() == 2 ? network_towards(host, parts[1]) : nullptr;
+  return wanted != nullptr && std::ranges::any_of(addresses.at(host.name), [&](const NetworkAddress& own) {
+           return own.network == parts[0] && network_towards(host, own.address) == wanted;
+         });
+}
+
 void plan_firewall(const Host& host, const Addresses& addresses, Plan* plan) {
   std::set<std::string> zones;
   for (const auto& [network, address] : addresses.at(host.name)) {
     const ops::HostNetwork* own = network_towards(host, address);
     if (own == nullptr) continue;
     if (host.closed_zones.contains(own->interface)) zones.insert(host.closed_zones.at(own->interface));
-    if (!host.other_firewall.empty())
-      plan->notes.push_back(
-          fmt::format("{} has a firewall ({}). Allow the input from network '{}' with: {}", host.name,
-                      host.other_firewall, network,
-                      firewall_rule(host.other_firewall, fmt::format("{}/{}", address, own->prefix))));
+    for (const auto& firewall : host.other_firewalls)
+      plan->notes.push_back(fmt::format("{} has a firewall ({}). Allow the input from network '{}' with: {}",
+                                        host.name, firewall, network,
+                                        firewall_rule(firewall, fmt::format("{}/{}", address, own->prefix))));
   }
   // firewalld can use a newly installed service only after a reload, which would drop its runtime rules.
   for (const auto& zone : zones)

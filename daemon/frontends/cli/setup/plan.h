@@ -9,9 +9,9 @@ namespace holdfast::setup {
 struct Step {
   enum Kind {
     plain,
-    optional,      // Setup reports a failure, and continues.
-    shows_output,  // Other steps show their output only after a failure.
-    reads_chap,    // Standard input has the CHAP settings.
+    optional,    // Setup reports a failure, and continues.
+    check,       // Like optional, but a failed fencing test stops setup. The output is always shown.
+    reads_chap,  // Standard input has the CHAP settings.
     prints_token,
     reads_token,  // Standard input has the last token.
   };

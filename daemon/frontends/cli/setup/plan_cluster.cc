@@ -32,7 +32,7 @@ class ClusterPlanner {
       if (host.configured()) protect_member(host);
       if (!host.configured() && &host != leader_) add_node(host);
     }
-    test_fencing();
+    check_cluster();
     set_witnesses();
     if (cluster_.witnesses_pending)
       step(*leader_, "record the completion", fmt::format("holdfast db set {} Witnesses=done", setup_key));
@@ -57,6 +57,9 @@ class ClusterPlanner {
   }
 
   Status choose_quorum_disk() {
+    if (options_.keep_witnesses && !leader_->configured() && hosts_.size() > 2)
+      return refusal("Cannot use --keep-witnesses: the new cluster would depend on " + leader_->name,
+                     "Omit the option. Change the witnesses afterwards with: holdfast quorum set");
     const bool needed = needs_quorum_disk(hosts_);
     if (options_.quorum_disk.empty())
       return needed ? refusal("Cannot create the cluster: two nodes need --quorum-disk WWN", choice_hint)
@@ -142,7 +145,7 @@ class ClusterPlanner {
   }
 
   void set_properties() {
-    if (options_.properties.empty() || cluster_.nodes.size() > 1) return;
+    if (options_.properties.empty() || std::ranges::count_if(hosts_, &Host::configured) > 1) return;
     std::string command = "holdfast cluster set";
     for (const auto& property : options_.properties) command += " " + shell_word(property);
     step(*leader_, "set the cluster properties", command);
@@ -175,25 +178,23 @@ class ClusterPlanner {
       needs_restart("kernel module");
   }
 
-  void test_fencing() {
-    if (!needs_fencing_test(hosts_)) return;
-    if (test_disk_.empty()) {
-      plan_.notes.emplace_back(
-          "The fencing is not tested on all nodes. When you have an empty disk, repeat setup with "
-          "--data-disk WWN in place of --no-fencing-test");
+  void check_cluster() {
+    plan_.notes.insert(plan_.notes.end(), cluster_.problems.begin(), cluster_.problems.end());
+    if (!test_disk_.empty()) {
+      plan_.written[test_disk_] = disks_.at(test_disk_);
+      step(*leader_, "verify the cluster and its fencing",
+           "holdfast cluster check --yes --disk " + shell_word(test_disk_), Step::check);
       return;
     }
-    plan_.written[test_disk_] = disks_.at(test_disk_);
-    step(*leader_, "verify the cluster and its fencing",
-         "holdfast cluster check --yes --disk " + shell_word(test_disk_), Step::shows_output);
-    step(*leader_, "record the result",
-         fmt::format("holdfast db set {} TestedBelow=$(holdfast db get cluster NextNode)", setup_key));
+    if (cluster_.witnesses_pending)
+      step(*leader_, "verify the cluster", "holdfast cluster check", Step::check);
+    if (needs_fencing_test(hosts_))
+      plan_.notes.emplace_back(
+          "Not all nodes have passed the fencing test. When you have an empty disk, repeat setup with "
+          "--data-disk WWN in place of --no-fencing-test");
   }
 
   void set_witnesses() {
-    for (const auto& witness : cluster_.failed_witnesses)
-      plan_.notes.push_back(
-          fmt::format("Witness {} does not work. Show the cause with: holdfast quorum status", witness));
     std::vector<std::string> nodes, others;
     for (const auto& witness : cluster_.witnesses) {
       const std::string node(node_of_witness(witness));

@@ -23,12 +23,20 @@ Status check_identities(const Hosts& hosts, const Options& options) {
       return refusal(fmt::format("Cannot set up {}: its holdfastd is stopped", host.name),
                      "Run there: systemctl start holdfastd");
   }
-  if (const Cluster* cluster = running_cluster(hosts))
-    for (const auto& [node, addresses] : cluster->nodes)
-      if (!is_in(node, options.hosts))
-        return refusal(
-            fmt::format("Cannot set up a part of the cluster: node {} is missing from the command", node),
-            fmt::format("Name all nodes: holdfast setup {} {}", join(options.hosts, " "), node));
+  const Cluster* cluster = running_cluster(hosts);
+  if (cluster == nullptr) return {};
+  for (const Host& host : hosts)
+    if (!host.configured() && cluster->nodes.contains(host.name) &&
+        !cluster->pending_nodes.contains(host.name))
+      return refusal(
+          fmt::format("Cannot set up {}: the cluster has such a node, but the host has no configuration",
+                      host.name),
+          "If the host was reinstalled, first run on another node: holdfast node replace " + host.name);
+  for (const auto& [node, addresses] : cluster->nodes)
+    if (!is_in(node, options.hosts))
+      return refusal(
+          fmt::format("Cannot set up a part of the cluster: node {} is missing from the command", node),
+          fmt::format("Name all nodes: holdfast setup {} {}", join(options.hosts, " "), node));
   return {};
 }
 
@@ -86,6 +94,10 @@ Result<Plan> plan_hosts(const Hosts& hosts, const Options& options) {
   if (addresses.begin()->second.size() == 1)
     plan.notes.emplace_back(
         "The cluster has only one network. Add a second network with: holdfast network add");
+  for (const auto& text : options.networks)
+    if (!has_network(hosts.front(), addresses, text))
+      plan.notes.push_back(fmt::format(
+          "--network {} applies only to a new cluster. Show the networks with: holdfast network list", text));
   for (const Host& host : hosts) {
     for (const auto& [network, address] : addresses.at(host.name))
       if (is_in(address, host.dynamic_addresses))

@@ -200,8 +200,16 @@ class Session {
     HOLDFAST_TRY(auto outcome, run_on_host(context_, options_, step.host, script, input));
     if (step.kind == Step::prints_token) take_token(&outcome.output);
     const std::string output = trim(outcome.output);
-    if (outcome.exit_code != 0 || step.kind == Step::shows_output) print_indented(output);
+    if (outcome.exit_code != 0 || step.kind == Step::check) print_indented(output);
     if (outcome.exit_code == 0) return {};
+    if (step.kind == Step::check) {
+      RETURN_IF_ERROR(inspect());
+      if (options_.no_fencing_test || !needs_fencing_test(hosts_)) {
+        failures_.emplace_back(
+            "The cluster has failed a check. Correct the findings of: holdfast cluster check");
+        return {};
+      }
+    }
     const std::string failure = fmt::format("Cannot {} on {}", step.purpose, step.host);
     if (step.kind != Step::optional)
       return fail(

@@ -69,6 +69,11 @@ void plan_login(const Host& host, const IscsiPath& path, const std::string& tag,
       return plan->notes.push_back(fmt::format(
           "{} skips portal {}, because a record of the target uses a host name. Run there: {} --login",
           host.name, path.portal, record_command(old)));
+  if (chap && !is_new)
+    plan->notes.push_back(
+        fmt::format("--chap-file does not change the record that {} already has. If its login fails, run "
+                    "there: {} -o delete",
+                    host.name, record_command(path)));
   const std::string group = is_new && !tag.empty() ? "," + tag : "";
   const std::string iscsiadm = record_command({path.target, path.portal + group});
   Step step{host.name, "log in to " + path.portal, fmt::format("record() {{ {} \"$@\"; }}\n", iscsiadm)};
@@ -102,8 +107,16 @@ Status plan_maps(const Host& host, const std::set<std::string>& identities, Plan
           attach_hint);
     const Disk& disk = host.disks.at(identity);
     // A map shortens the timeout of the whole iSCSI session, which only harms a single path.
-    if (!disk.device.starts_with("/dev/sd") || is_cluster_disk(disk) || disk.use == "host" || disk.paths < 2)
+    if (!disk.device.starts_with("/dev/sd") || disk.paths < 2) continue;
+    const std::string add =
+        fmt::format("multipath -a {0} && multipath {0}",
+                    shell_word(identity.starts_with("naa.") ? "3" + identity.substr(4) : disk.device));
+    if (is_cluster_disk(disk) || disk.use == "host") {
+      plan->notes.push_back(fmt::format(
+          "{} has no multipath map for disk {}, which may be in use. Stop holdfastd there, and run: {}",
+          host.name, identity, add));
       continue;
+    }
     // In any other mode than "strict", multipathd would also take disks that were not chosen.
     if (!active && !host.multipath_strict)
       return refusal(fmt::format("Cannot use the {} paths of {} to disk {}: multipathd does not run",
@@ -112,10 +125,7 @@ Status plan_maps(const Host& host, const std::set<std::string>& identities, Plan
                                  install_command("multipath")));
     if (!std::exchange(active, true))
       plan->steps.push_back({host.name, "start multipathd", "systemctl enable --now multipathd"});
-    plan->steps.push_back(
-        {host.name, "add a disk to multipath",
-         fmt::format("multipath -a {0} && multipath {0} && udevadm settle",
-                     shell_word(identity.starts_with("naa.") ? "3" + identity.substr(4) : disk.device))});
+    plan->steps.push_back({host.name, "add a disk to multipath", add + " && udevadm settle"});
   }
   return {};
 }
@@ -216,7 +226,8 @@ Result<std::string> find_disk(const Hosts& hosts, const std::string& text) {
     for (const auto& [identity, disk] : host.disks) all.insert(identity);
   auto identity = disk::match_disk(text, all);
   if (!identity)
-    return refusal(identity.error().message, "List the disks of a host with: holdfast disk list --local");
+    return refusal(identity.error().message,
+                   "Name the disk by its WWN or suffix from: holdfast disk list --local");
   for (const Host& host : hosts) {
     if (!host.disks.contains(*identity))
       return refusal(fmt::format("Cannot use disk {}: {} does not see the disk", *identity, host.name),

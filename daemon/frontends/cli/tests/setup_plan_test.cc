@@ -75,11 +75,10 @@ class SetupPlan : public testing::Test {
 TEST_F(SetupPlan, TwoHostsGetAllStepsInOrder) {
   const std::string plan = second();
   size_t at = 0;
-  for (const char* part :
-       {"n2# multipath -a 35000000000bbbbbb",
-        "--node n1 --address lan=192.0.2.1 --address san=198.51.100.1 \\", "/dev/watchdog",
-        "n1# systemctl enable", "n1# holdfast node add n2", "n2# holdfast cluster join -",
-        "--disk naa.5000000000bbbbbb", "TestedBelow=", "quorum set node:n1 node:n2 naa.5000000000aaaaaa"})
+  for (const char* part : {"n2# multipath -a 35000000000bbbbbb",
+                           "--node n1 --address lan=192.0.2.1 --address san=198.51.100.1 \\", "/dev/watchdog",
+                           "n1# systemctl enable", "n1# holdfast node add n2", "n2# holdfast cluster join -",
+                           "--disk naa.5000000000bbbbbb", "quorum set node:n1 node:n2 naa.5000000000aaaaaa"})
     ASSERT_NE(at = plan.find(part, at), std::string::npos) << part << "\n" << plan;
   EXPECT_THAT(plan, Not(HasSubstr("cccccc")));
 }
@@ -89,6 +88,8 @@ TEST_F(SetupPlan, ThreeHostsNeedNoQuorumDisk) {
   options.quorum_disk.clear();
   EXPECT_THAT(second(),
               AllOf(HasSubstr("--quorum node:n1"), HasSubstr("quorum set node:n1 node:n2 node:n3 --yes")));
+  options.keep_witnesses = true;
+  EXPECT_THAT(second(), refused("would depend on n1"));
 }
 
 TEST_F(SetupPlan, AFinishedClusterNeedsNothing) {
@@ -166,9 +167,10 @@ TEST_F(SetupPlan, ChangesWitnessesOnlyWhileItAddsNodes) {
   hosts[0].cluster->witnesses = {quorum};
   EXPECT_THAT(second(), only_note("only witness"));
   hosts[0].cluster->witnesses_pending = true;
-  EXPECT_THAT(second(), StartsWith("n1# holdfast quorum set"));
+  EXPECT_THAT(second(), StartsWith("n1# holdfast cluster check\nn1# holdfast quorum set"));
   options.keep_witnesses = true;
-  EXPECT_THAT(second(), AllOf(StartsWith("n1# holdfast db set"), HasSubstr("only witness")));
+  EXPECT_THAT(second(), AllOf(StartsWith("n1# holdfast cluster check\nn1# holdfast db set"),
+                              HasSubstr("only witness")));
 }
 
 TEST_F(SetupPlan, LeavesABusyWatchdogAlone) {
@@ -183,7 +185,7 @@ TEST_F(SetupPlan, OnlyReportsANecessaryRestart) {
 }
 
 TEST_F(SetupPlan, OpensOnlyTheZonesOfClusterNetworks) {
-  hosts[1].other_firewall = "nft";
+  hosts[1].other_firewalls = {"nft"};
   EXPECT_THAT(first(), only_note("th dport { 7420, 7422 } accept"));
   hosts[0].closed_zones = {{"lan", "public"}, {"san", "internal"}};
   options.networks = {"b=198.51.100.0/24"};
@@ -203,6 +205,36 @@ TEST_F(SetupPlan, ANewNodeGetsTheNetworksAndDisksOfTheCluster) {
     hosts[member].cluster->witnesses.back() = "witness://elsewhere";
   }
   EXPECT_THAT(second(), AllOf(HasSubstr("--renew"), Not(HasSubstr("quorum set"))));
+}
+
+TEST_F(SetupPlan, ChecksANewNodeAlsoWithoutAFencingTest) {
+  finish_cluster();
+  add_host();
+  options.no_fencing_test = true;
+  EXPECT_THAT(second(), HasSubstr("n1# holdfast cluster check\n"));
+}
+
+TEST_F(SetupPlan, ReportsAClusterDiskWithoutAMap) {
+  finish_cluster();
+  hosts[1].disks[data] = {"", "/dev/sdx", "resource", "", 1 << 30, 2, false};
+  EXPECT_THAT(second(), only_note("n2 has no multipath map"));
+}
+
+TEST_F(SetupPlan, ReportsANetworkOptionWithoutEffect) {
+  finish_cluster();
+  options.networks = {"a=192.0.2.0/24"};
+  EXPECT_EQ(first(), "");
+  options.networks = {"a=198.51.100.0/24"};
+  EXPECT_THAT(first(), only_note("only to a new cluster"));
+}
+
+TEST_F(SetupPlan, RefusesAReinstalledNodeBeforeAnyStep) {
+  finish_cluster();
+  hosts[1].cluster_id.clear();
+  hosts[1].cluster.reset();
+  EXPECT_THAT(first(), refused("node replace n2"));
+  hosts[0].cluster->pending_nodes = {"n2"};
+  EXPECT_EQ(first(), "");
 }
 
 TEST_F(SetupPlan, RefusesWrongHosts) {
