@@ -57,9 +57,21 @@ std::string takeover_problem(const Situation& now, const std::string& group) {
   return {};
 }
 
+// Maps a node and a group to a readiness problem. The placement ignores some of these problems.
+using Unready = std::map<std::pair<std::string, std::string>, std::string>;
+
+Unready unready_nodes(const Tree& tree, const api::Status& status) {
+  Unready unready;
+  for (const auto& node : status.nodes())
+    for (const auto& problem : node.readiness_problems())
+      if (const std::string name = resource_of(problem); !name.empty())
+        unready[{node.name(), tree.get(resource_path(name), resource::Group)}] = problem.why();
+  return unready;
+}
+
 // Asks the question of a takeover. The scheduler would also try a node that is not ready, but such a node
 // protects nothing. Returns the next step if there is no standby.
-std::string find_standby(const Situation& now, api::GroupStatus* group) {
+std::string find_standby(const Situation& now, const Unready& unready, api::GroupStatus* group) {
   const NodeId owner{now.tree.get(group_path(group->name()), group::Owner)};
   const NodeSet failed_on = nodes_of_last_failures(now, *group);
   auto question =
@@ -77,6 +89,8 @@ std::string find_standby(const Situation& now, api::GroupStatus* group) {
                       fmt::format("would wait for group '{}', which is not online (Dependencies)", awaited)};
     } else if (!node.out_of_reach.empty() || node.connectivity != 0) {
       node.fitness = {Unfit::unsuitable, node.penalty_text()};
+    } else if (const auto problem = unready.find({node.name, group->name()}); problem != unready.end()) {
+      node.fitness = {Unfit::unsuitable, "is not ready: " + problem->second};
     } else if (failed_on.contains(node.id)) {
       node.fitness = {Unfit::unsuitable, fmt::format("has failed to run '{}'", group->name())};
       next = fmt::format("Correct the cause, then test it with: holdfast group move {} {}",
@@ -159,6 +173,7 @@ void spread_to_dependents(const Situation& now, api::Status* status) {
 }
 
 void find_standbys(const Situation& now, api::Status* status) {
+  const Unready unready = unready_nodes(now.tree, *status);
   const Survival survival = survival_of(*status, witnesses_in(*status));
   std::map<std::string, api::Warning>
       dependences;  // by owner; a parallel group has none, and depends on each node
@@ -171,7 +186,7 @@ void find_standbys(const Situation& now, api::Status* status) {
       group.set_standby_problem("the group is parallel, or does not run");
     else if (std::string problem = takeover_problem(now, group.name()); !problem.empty())
       group.set_standby_problem(std::move(problem));
-    else if (const std::string next = find_standby(now, &group); !next.empty())
+    else if (const std::string next = find_standby(now, unready, &group); !next.empty())
       *status->add_findings() =
           make_warning(finding::no_standby, {.group = group.name()}, group.standby_problem(), next);
     const auto cause = dependences.find(group.owner());

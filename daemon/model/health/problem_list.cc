@@ -21,6 +21,12 @@ bool is_seen_from_member(const api::Status& status) {
   return status.phase() == "member" || status.phase() == "regroup";
 }
 
+std::string resource_of(const api::ReadinessProblem& problem) {
+  constexpr std::string_view prefix = "resource '";
+  if (!problem.resource().empty() || !problem.why().starts_with(prefix)) return problem.resource();
+  return problem.why().substr(prefix.size(), problem.why().find("': ") - prefix.size());
+}
+
 std::string some_names(const std::vector<std::string>& names) {
   if (names.size() < 2) return join(names);
   if (names.size() <= names_max + 1)
@@ -93,6 +99,7 @@ void ProblemList::add(const api::Warning& warning) {
 void ProblemList::add_readiness_problems(const api::Status& status) {
   struct Affected {
     std::set<std::string> nodes, services;
+    bool is_certain = false;
   };
   std::map<std::string, Affected> faults;
   std::map<std::string, std::string> owners;
@@ -100,14 +107,15 @@ void ProblemList::add_readiness_problems(const api::Status& status) {
   for (const auto& node : status.nodes())
     for (const auto& problem : node.readiness_problems()) {
       if (!is_member(node)) break;
-      if (!problem.resource().empty()) {
-        const auto found = resources_.find(problem.resource());
-        if (found == resources_.end() || owners[found->second->group()] == node.name()) continue;
-        const auto& allowed = found->second->possible_owners();
-        if (!allowed.empty() && !is_in(node.name(), allowed)) continue;
-        faults[problem.why()].services.insert(service_of_group_[found->second->group()]);
-      }
-      faults[problem.why()].nodes.insert(node.name());
+      const auto found = resources_.find(resource_of(problem));
+      const bool is_standby =
+          found != resources_.end() && owners[found->second->group()] != node.name() &&
+          (found->second->possible_owners().empty() || is_in(node.name(), found->second->possible_owners()));
+      if (!is_standby && !problem.resource().empty()) continue;
+      Affected& affected = faults[problem.why()];
+      affected.nodes.insert(node.name());
+      affected.is_certain = !problem.resource().empty();
+      if (is_standby) affected.services.insert(service_of_group_[found->second->group()]);
     }
   const auto quoted = [](const std::set<std::string>& names) {
     std::vector<std::string> out;
@@ -120,7 +128,7 @@ void ProblemList::add_readiness_problems(const api::Status& status) {
     HealthProblem* problem =
         add(warning::node_not_ready,
             fmt::format("{} {}{}: {}", affected.nodes.size() == 1 ? "node" : "nodes", quoted(affected.nodes),
-                        affected.services.empty() ? "" : " cannot run " + quoted(affected.services), why),
+                        affected.is_certain ? " cannot run " + quoted(affected.services) : "", why),
             hint);
     for (const auto& service : affected.services)
       by_group_.insert({{warning::node_not_ready, service}, problem});

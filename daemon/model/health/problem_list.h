@@ -12,6 +12,10 @@ namespace holdfast::core {
 
 bool is_member(const api::NodeStatus& node);
 bool is_seen_from_member(const api::Status& status);
+// Returns the resource that a readiness problem concerns, or an empty string. Every release names it only in
+// the text if the problem does not affect the placement, such as a missing directory that a checkpoint may
+// restore.
+std::string resource_of(const api::ReadinessProblem& problem);
 // Returns "a", "a and b" or "a, b, c and 2 more".
 std::string some_names(const std::vector<std::string>& names);
 

@@ -3,12 +3,14 @@
 #include <sys/file.h>
 #include <nlohmann/json.hpp>
 #include <ostream>
+#include <thread>
 
 #include "base/io/file_io.h"
 #include "base/io/local_socket.h"
 #include "base/stable_id.h"
 #include "base/text/shell_word.h"
 #include "base/text/utf8.h"
+#include "base/time/clock.h"
 #include "build_config.h"
 #include "frontends/cli/prepare/prepare.h"
 #include "frontends/cli/prepare/steps.h"
@@ -16,8 +18,10 @@
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_size.h"
 #include "model/codes/codes.h"
+#include "model/health/problem_list.h"
 #include "model/properties/fields.h"
 #include "netaddr/address.h"
+#include "ops/nodes/preflight.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
@@ -164,6 +168,9 @@ class DataMove {
     RETURN_IF_ERROR(steps_.run(service_.nodes.back(), "probe", *port));
     result_["tested_from"] = service_.nodes.back();
     say(fmt::format("Connected from {} to {}, port {}", service_.nodes.back(), service_.address, *port));
+    // A running service publishes the checksums of its changed files only later.
+    if (const Status ready = service_.is_online ? Status() : await_readiness(); !ready)
+      warn(ready.error().text());
     say(fmt::format("Group '{}' is online on {}", service_.group, local()));
     return {};
   }
@@ -195,6 +202,34 @@ class DataMove {
 
   void say(const std::string& text) {
     if (!context_.json) context_.out << in_one_line(text) << std::endl;
+  }
+
+  void warn(const std::string& text) {
+    result_["warnings"].push_back(text);
+    if (!context_.json) print_warning(context_, text);
+  }
+
+  // Without a new check, the status would show the problems of the old configuration for another 20 s.
+  Status await_readiness() {
+    const auto concerns_service = [&](const auto& problem) {
+      return core::resource_of(problem) == service_.resource;
+    };
+    for (const auto& node : service_.nodes) {
+      HOLDFAST_TRY(auto client, connect_to(context_, node));
+      HOLDFAST_TRY(const auto found, run_node_preflight(client, node, ""));
+      for (const auto& problem : found.readiness_problems())
+        if (concerns_service(problem))
+          return fail(ErrorCode::busy, fmt::format("Node {} is not ready: {}", node, text_of(problem)));
+    }
+    const auto is_outdated = [&](const auto& node) {
+      return std::ranges::any_of(node.readiness_problems(), concerns_service);
+    };
+    for (const Instant deadline = uptime_now() + service_timeout; uptime_now() < deadline;) {
+      HOLDFAST_TRY(const auto status, client_.overview(service_timeout));
+      if (std::ranges::none_of(status.nodes(), is_outdated)) break;
+      std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    }
+    return {};
   }
 
   // Holdfast must neither start nor move the service during the steps.
@@ -281,12 +316,10 @@ class DataMove {
   Status configure_standby(const std::string& node, const std::string& local_checksum) {
     HOLDFAST_TRY(auto values, steps_.run(node, "configure"));
     if (values["config"] == local_checksum) return {};
-    const auto text = fmt::format(
+    warn(fmt::format(
         "The configuration files of {} and {} differ, so clients may fail after a failover. List the files "
         "with: holdfast group drill {}",
-        local(), node, shell_word(service_.group));
-    result_["warnings"].push_back(text);
-    if (!context_.json) print_warning(context_, text);
+        local(), node, shell_word(service_.group)));
     return {};
   }
 

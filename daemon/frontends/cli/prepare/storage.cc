@@ -152,7 +152,7 @@ Result<bool> create_if_empty(Context& context, client::Client& client, const Lay
   if (layer.resource->type() == core::luks::type_name)
     RETURN_IF_ERROR(check_new_key(property_of(*layer.resource, core::luks::KeyFile)));
 
-  if (confirm(context, fmt::format("Create {} on the empty {}?", recipe.name, join(places, " and "))) !=
+  if (confirm(context, fmt::format("This creates {} on the empty {}", recipe.name, join(places, " and "))) !=
       exit_ok)
     return fail(ErrorCode::cancelled, "not confirmed");
   HOLDFAST_TRY(const auto devices_now, local_devices(client, layer));

@@ -7,7 +7,7 @@
 #include "holdfast/named.h"
 #include "model/codes/codes.h"
 #include "model/codes/released_text.h"
-#include "model/health/health.h"
+#include "model/health/problem_list.h"
 #include "ops/session/output.h"
 
 namespace holdfast::cli {
@@ -48,7 +48,8 @@ bool is_node_ready(const api::Status& status, const std::string& name, const std
     return false;
   if (group->owner() == name && group->state_text() == "Failed") return false;
   return std::ranges::none_of(node->readiness_problems(), [&](const auto& problem) {
-    return problem.resource().empty() || is_in(problem.resource(), group->resources());
+    const std::string resource = core::resource_of(problem);
+    return resource.empty() || is_in(resource, group->resources());
   });
 }
 
