@@ -3,7 +3,7 @@ import json
 
 from holdfast_lab import servers
 
-SERVERS = {"servers": True, "product": True, "storage_nets": ("front", "back"), "node_memory": 1536}
+SERVERS = {"servers": True, "product": True, "storage_nets": ("front", "back"), "node_memory": 1536, "clock_divisor": 6}
 
 
 def prepare_servers(lab, nodes):
@@ -26,5 +26,6 @@ def check_cluster(lab, names):
         node.check("systemctl is-enabled holdfastd && grep -rx softdog /etc/modules-load.d", timeout=120)
         assert node.check(f"iscsiadm -m node -T {lab.storage.iqn}").count("node.startup = automatic") == 2
         assert [line.split()[3] for line in node.check("iscsiadm -m session").splitlines()] == [lab.storage.iqn] * 2
+        node.wait("multipath has all paths", "test $(multipathd show maps raw format %N | grep -cx 2) = 2", 300, 5)
         maps = node.check("multipathd show maps raw format '%w %N'", timeout=120)
         assert sorted(line.split() for line in maps.splitlines()) == sorted([f"3{lun.naa}", "2"] for lun in lab.storage.luns[:2])

@@ -6,7 +6,7 @@ import pytest
 from holdfast_lab import config, servers
 from holdfast_lab.cluster import LabCluster
 
-LAB = {"nodes": 2, "servers": True, "product": True, "luns": (64, 512, 512), "node_memory": 1024}
+LAB = {"nodes": 2, "servers": True, "product": True, "luns": (64, 512, 512), "node_memory": 1024, "clock_divisor": 8}
 VERSION = config.POSTGRESQL
 UNIT = f"postgresql@{VERSION}-main"
 DATA = f"/var/lib/postgresql/{VERSION}/main"
@@ -194,6 +194,7 @@ def test_mariadb_and_the_way_back(nodes):
     with after_program(second, "install", "*draft", "exit 1"):
         assert f"The group is online on {first.name}" in refusal(first, "maria --move-data")
     assert run(second, f"{client} 'SELECT sum(n) FROM shop.test'") == "1"
+    first.wait("the status names the unconfigured standby", "holdfast status | grep 'WARNING for maria.*outside the file systems'", 300, 10)
     output = run(first, f"{PREPARE} maria --move-data")
     assert f"Connected from {second.name} to {MARIA_ADDRESS}" in output and "group drill maria" in output
     run(second, f"{client} 'INSERT INTO shop.test VALUES (2)'")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import subprocess
+import time
 
 from . import config, images
 
@@ -21,7 +22,17 @@ def arguments(accel: str) -> list[str]:
     """QEMU arguments for `kvm` or `tcg`."""
     if accel == "kvm":
         return ["-accel", "kvm", "-cpu", "host"]
-    return ["-accel", "tcg,thread=multi,tb-size=128", "-cpu", "Nehalem"]
+    # With a smaller cache, QEMU translates the programs of a server again every minute.
+    return ["-accel", "tcg,thread=multi,tb-size=512", "-cpu", "Nehalem"]
+
+
+def clock_prefix(divisor: int, origin: float) -> list[str]:
+    """Returns the words before QEMU's command that slow its clocks. Guests with the same `origin`, a Unix time, agree on the time."""
+    if divisor == 1:
+        return []
+    rate = 1 / divisor
+    behind = round((time.time() - origin) * (1 - rate))
+    return ["env", "LD_PRELOAD=/usr/$LIB/faketime/libfaketime.so.1", f"FAKETIME=-{behind} x{rate}", "FAKETIME_DISABLE_SHM=1"]
 
 
 def _kvm_boots(built: images.Images) -> bool:

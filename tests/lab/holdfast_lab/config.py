@@ -38,6 +38,8 @@ KERNEL = os.environ.get("HOLDFAST_LAB_KERNEL", RELEASES[SUITE][0])
 POSTGRESQL = RELEASES[SUITE][1]
 #: KASAN needs an eighth of the memory for its shadow, and keeps for a while what was freed.
 MEMORY_TIMES = 3 if KERNEL == "debug" else 1
+#: The default for `clock_divisor` of a lab.
+CLOCK_DIVISOR = int(os.environ.get("HOLDFAST_LAB_CLOCK_DIVISOR", "1"))
 
 
 #: What the lab needs on a bare Debian (`lab.py deps`).
@@ -45,6 +47,7 @@ DEBIAN_PACKAGES = (
     "qemu-system-x86",
     "qemu-block-extra",
     "qemu-utils",
+    "libfaketime",
     "mmdebstrap",
     "squashfs-tools",
     "busybox-static",

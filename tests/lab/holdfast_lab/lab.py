@@ -78,10 +78,12 @@ class Lab:
         keep: bool = False,
         servers: bool = False,
         nvme: bool = False,
+        clock_divisor: int = config.CLOCK_DIVISOR,
     ) -> None:
         """`luns` are sizes in MiB, LUN 0 (quorum) first; `storage_nets` have portals, the last network by default; `boot_words` are
         arguments of the nodes' kernels. With `servers`, nodes keep their root file system and run Debian's own storage units.
-        With `nvme`, the target also offers each LUN as an NVMe namespace."""
+        With `nvme`, the target also offers each LUN as an NVMe namespace. Under emulation, the clocks of all guests run `clock_divisor`
+        times slower than the host's."""
         if os.geteuid() != 0:
             raise LabError("the lab needs root (network namespaces, taps)")
         self.name = name or f"hf{secrets.token_hex(3)}"
@@ -99,6 +101,7 @@ class Lab:
             "keep": keep,
             "servers": servers,
             "nvme": nvme,
+            "clock_divisor": clock_divisor,
         }
         self._closed = False
         self._guardian: subprocess.Popen[bytes] | None = None

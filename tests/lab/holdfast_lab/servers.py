@@ -22,6 +22,7 @@ def allow_ssh(lab: Lab, nodes: Sequence[Node] | None = None) -> None:
         node.put("/root/.ssh/known_hosts", "".join(f"{other.ip('front')} {public}" for other in lab.nodes))
         # The default key exchange takes seconds under emulation.
         node.put("/root/.ssh/config", f"IdentityFile {KEY}\nKexAlgorithms curve25519-sha256\n{hosts}", mode=0o600)
+        node.check("sed -i '/pam_motd/d; /common-session/d' /etc/pam.d/sshd")  # So does a login session.
         node.check("systemctl enable --no-reload ssh && systemctl start ssh", timeout=300)
 
     lab.each(allow, nodes)
