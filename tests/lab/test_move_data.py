@@ -177,6 +177,8 @@ def test_mariadb_refusals(nodes):
     for node, change, undo, cause in (
         (first, f"printf '[mysqld]\\nlog_bin = /var/log/mysql/bin\\n' >{extra}", f"rm {extra}", "log-bin is /var/log/mysql/bin"),
         (first, f"printf '[mysqld]\\nlog-basename = /var/log/db\\n' >{extra}", f"rm {extra}", "log-basename is /var/log/db"),
+        (first, "printf '[mysqld]\\nbind-address = 127.0.0.2\\n' >>/etc/mysql/mariadb.cnf", "sed -i /127.0.0.2/d /etc/mysql/mariadb.cnf", "is set after"),
+        (first, "holdfast resource set maria-ip Address=172.31.7.80", f"holdfast resource set maria-ip Address={MARIA_ADDRESS}", "virtual IP cannot start"),
         (first, "systemd-run --unit=app -p Requires=mariadb.service sleep infinity", "systemctl stop app", "app.service is running"),
         (first, "mariadb -e \"CREATE TABLE shop.far (n int) DATA DIRECTORY '/var/tmp'\"", "mariadb -e 'DROP TABLE shop.far'", "far.isl"),
         (second, "mariadb -e 'CREATE DATABASE own'", "mariadb -e 'DROP DATABASE own'", "/var/lib/mysql/own"),
@@ -205,7 +207,11 @@ def test_mariadb_and_the_way_back(nodes):
         assert "is in maintenance" in refusal(first, "maria --undo")
     run(first, "holdfast group create app Requires=maria && holdfast resource create app --group app --type generic-program "
                "'CommandLine=/bin/sleep 1d' && holdfast --wait 600 group online app")
-    assert "also stops the groups app" in run(first, f"{PREPARE} maria --undo")
+    extra = "/etc/mysql/mariadb.conf.d/70-moved.cnf"
+    with changed(first, f"printf '[mysqld]\\ndatadir = /opt\\n' >{extra}", f"rm {extra}"):
+        output = refusal(first, "maria --undo")
+    assert "also stops the groups app" in output and "names /opt instead of /var/lib/mysql" in output
+    run(first, f"{PREPARE} maria --undo")
     assert [files_in(node, "/etc/mysql") for node in nodes] == before
     for node in nodes:
         run(node, "systemctl is-enabled mariadb && systemctl is-active mariadb")

@@ -213,6 +213,11 @@ step_stop() {
   [[ $role != running ]] || return 0
   read_settings
   if [[ $configured != "$shared" ]]; then
+    # The way back from a second move leads to the result of the first move.
+    if [[ -e $saved/switched && $(readlink "$saved/original") != "$configured" ]]; then
+      mv -T --backup=numbered "$saved" "$saved.earlier"
+      install -d -m 700 "$saved"
+    fi
     rm -f "$saved/switched"
     ! is_active || : >"$saved/was-active"
     [[ $role != source ]] || : >"$saved/was-source"
@@ -292,13 +297,17 @@ step_check_undo() {
 }
 
 step_restore() {
-  local file
+  local file original
   [[ -L $saved/original ]] || return 0
   mkdir -p "$saved/"{files,added,replaced}
   find "$saved/"{files,added} ! -type d ! -name '*.holdfast-new' -printf '/%P\n' | while IFS= read -r file; do
     [[ ! -e $file ]] || cp -a --backup=numbered -- "$file" "$saved/replaced/"
     if [[ -e $saved/added$file ]]; then rm -f -- "$file"; else install_file "$saved/files$file" "$file"; fi
   done
+  read_settings
+  original=$(readlink "$saved/original")
+  [[ $configured == "$original" ]] || refuse "the restored configuration names $configured instead of $original, so $unit stays stopped" \
+    "Another file has changed since the copy. Set the original directory there, and repeat the command"
   if [[ -e $saved/was-enabled ]]; then systemctl enable --quiet -- "$unit"; else systemctl daemon-reload; fi
   sync -f /etc
 }

@@ -29,6 +29,19 @@ read_settings() {
   port=$(setting port 3306)
 }
 
+# Tries the option in our file, in a private mount namespace.
+check_not_overridden() {
+  local settings copy
+  copy=$(mktemp -d)
+  cp -RL "$config_dir" "$copy/files"
+  printf '[mysqld]\n%s = trial\n' "$1" >>"$copy/files/zz-holdfast.cnf"
+  # shellcheck disable=SC2016  # the inner shell expands its arguments
+  settings=$(unshare --mount sh -c 'mount --bind "$1" "$2" && my_print_defaults --mysqld' sh "$copy/files" "$config_dir")
+  rm -r "$copy"
+  [[ $(setting "$1" '') == trial ]] ||
+    refuse "$1 is set after $config_dir/zz-holdfast.cnf, probably in my.cnf" "Move that setting to an earlier file in $config_dir"
+}
+
 check_settings() {
   local name value
   [[ -z $clients ]] || refuse "MariaDB has no use for Clients" "Omit Clients. Each MariaDB account names its own hosts"
@@ -45,6 +58,8 @@ check_settings() {
     [[ $value != @(/*|*\;/*|*..*) ]] || is_within "$value" "$shared" ||
       refuse "$name is $value, which would stay outside the shared data directory" "Move these files into the data directory, and set a relative path"
   done
+  [[ $configured == "$shared" ]] || check_not_overridden datadir
+  listens_on_address || check_not_overridden bind-address
   listens_on_address || printf '%s\n' 10.11 "$version" | sort -CV ||
     refuse "MariaDB $version cannot listen on both $listen and $address" "Set bind-address to $address or to *"
 }

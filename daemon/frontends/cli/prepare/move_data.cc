@@ -84,6 +84,7 @@ Result<Service> find_service(const api::Status& status, const std::string& group
   const std::string text =
       property_of(*by_type[core::ip_address::type_name].front(), core::ip_address::Address);
   HOLDFAST_TRY(const auto address, netaddr::Address::parse(text.substr(0, text.find_first_of("/%"))));
+  service.address_resource = by_type[core::ip_address::type_name].front()->name();
   service.address = address.to_string();
   HOLDFAST_TRY(service.nodes, possible_nodes(status, group));
   // mount_storage() reports a missing disk.
@@ -135,6 +136,7 @@ class DataMove {
   Status move(const std::string& clients) {
     RETURN_IF_ERROR(check_group());
     HOLDFAST_TRY(const auto data_plan, check_nodes());
+    if (!service_.is_online) RETURN_IF_ERROR(check_address());
     RETURN_IF_ERROR(show_and_ask(
         plan_of_move(data_plan, clients),
         service_.is_online
@@ -248,6 +250,18 @@ class DataMove {
     return fail(ErrorCode::busy, "the group runs on " + group.owner(), 0,
                 service_.is_online ? "Run this command on " + group.owner()
                                    : "First run: holdfast group offline " + shell_word(group.name()));
+  }
+
+  // The address starts only during the outage.
+  Status check_address() {
+    HOLDFAST_TRY(const auto found, run_node_preflight(client_, local(), service_.group));
+    for (const auto& problem : found.readiness_problems())
+      if (problem.resource() == service_.address_resource)
+        return fail(ErrorCode::conflict,
+                    fmt::format("the virtual IP cannot start on {}: {}", local(), problem.why()), 0,
+                    fmt::format("Correct it with: holdfast resource set {} Address=ADDRESS",
+                                shell_word(service_.address_resource)));
+    return {};
   }
 
   // Returns the line of the plan that describes the data.

@@ -14,9 +14,9 @@ namespace holdfast::cli::prepare {
 // The service of a group that a template has created.
 struct Service {
   std::string group, unit, mount_point, address;
-  std::string resource;            // It runs the unit.
-  std::vector<std::string> nodes;  // The possible owners, with this node first.
-  uint64_t disk_bytes = 0;         // 0 if unknown.
+  std::string resource, address_resource;  // They run the unit and the address.
+  std::vector<std::string> nodes;          // The possible owners, with this node first.
+  uint64_t disk_bytes = 0;                 // 0 if unknown.
   bool is_online = false;
   bool checks_data_directory = false;
 };
