@@ -16,7 +16,7 @@ inline bool suggests_secret(const std::string& name, const std::string& value) {
   const bool has_login = value.find('@', value.find_first_of(":/")) != std::string::npos;
   return has_login || is_fence_credential(name) || names_a_secret(text) ||
          std::ranges::any_of(std::array{"pass", "pwd", "pw=", "key=", "key ", "auth", "login", "cookie",
-                                        "hmac", " -p", " -u", "%"},
+                                        "hmac", " -p", " -u", "-user", "psk", "community", "%"},
                              [&](const char* word) { return text.find(word) != std::string::npos; });
 }
 

@@ -166,6 +166,9 @@ export function groupActions(cluster, group, tell) {
         rest: (forecast, target) => [startsOn(group, forecast, target)],
         done: target => `${name} is online${on(target)}`,
     });
+    // Holdfast would store these commands, and run them only after the maintenance.
+    if (group.maintenance || cluster.status.maintenance)
+        return [];
     const canStart = group.state !== 0 && group.resources.length > 0 && stoppedRequirements(cluster, group).length === 0;
     const canStop = group.state !== 1 || isWanted(cluster, group);
     return [otherNodes.length > 0 && ["Move…", move], canStart && ["Bring online…", online], canStop && ["Take offline…", offline]].filter(Boolean);

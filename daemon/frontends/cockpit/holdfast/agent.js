@@ -19,7 +19,8 @@ class ParametersInput extends PropertyInput {
      */
     constructor(form, property, { agent, description, isNew }) {
         super(form, property, { extra: { label: "Other parameters", advanced: !description.value?.problem,
-            help: "Additional name=value entries that have no field." } });
+            help: "Additional name=value entries that have no field.",
+            check: text => linesOf(text).every(line => /^[^\s=]+=/.test(line)) ? "" : "Write each line as name=value." } });
         this.isHidden = true;
         this.ready = description.ready;
         this.parts = (description.value?.parameters ?? []).map(parameter => ({ ...parameter, input: new PropertyInput(form,

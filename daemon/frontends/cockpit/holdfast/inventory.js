@@ -17,7 +17,8 @@ export function nodesView({ cluster: { status } }) {
         cells: [node.name,
             el("div", {}, badge(node.state_text), node.maintenance_until_ms > 0 && el("small", {}, `In maintenance until ${dateAndTime(node.maintenance_until_ms)}`)),
             lines(node.addresses), node.software, node.protection,
-            lines([...node["obstacles"].map(({ resource, why }) => resource ? `${resource}: ${why}` : why), ...node.connectivity_problems.map(({ why }) => why)])],
+            lines([...node["obstacles"].map(({ resource, why }) => resource ? `${resource}: ${why}` : why),
+                ...node.connectivity_problems.map(({ groups, why }) => groups.length > 0 ? `${groups.join(", ")}: ${why}` : why)])],
     }));
     return section("Nodes", rows.length > 0 ? table("Nodes", ["Node", "State", "Addresses", "Release", "Protection", "Problems"], rows)
         : el("p", {}, "The nodes are unknown until this node has joined the cluster."));

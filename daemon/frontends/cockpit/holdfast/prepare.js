@@ -70,7 +70,7 @@ export function prepareStorage(page, group) {
             const remark = isDryRun ? `${result.consequence}. Keep this page open until then.`
                 : `${group.name} is online, and ${result.tested_from} has connected to its virtual IP. ` +
                     `To return to the original data, run: holdfast group prepare ${group.name} --undo`;
-            return { changes: [], warnings: result.warnings, moves: [], remark };
+            return { changes: [], warnings: result.warnings, moves: [], remark, plan };
         }
 
         /** @param {boolean} isDryRun */

@@ -24,7 +24,7 @@
 
 /**
  * @typedef {{id: number, name: string, state: number, state_text: string, addresses: string[], software: string, protection: string,
- *     maintenance_until_ms: number, "obstacles": {resource: string, why: string}[], connectivity_problems: {why: string}[]}} Node
+ *     maintenance_until_ms: number, "obstacles": {resource: string, why: string}[], connectivity_problems: {groups: string[], why: string}[]}} Node
  */
 
 /**
@@ -104,6 +104,7 @@
  * @property {string[]} warnings
  * @property {{group: string, from: string, to: string}[]} moves
  * @property {{nodes: string[], text: string}[]} [readiness]
+ * @property {string[]} [plan] The steps of a command. A change of them needs a new preview.
  */
 
 export {};

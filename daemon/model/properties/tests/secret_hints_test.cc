@@ -20,7 +20,7 @@ TEST(SecretHints, AMessageLosesTheSecretsInsideParametersAndKeepsPaths) {
 }
 
 TEST(SecretHints, FindsASecretInAnOption) {
-  for (const char* value : {"--api-key S3C", "-u bob:S3C", "user=a%S3C"})
+  for (const char* value : {"--api-key S3C", "-u bob:S3C", "--user bob:S3C", "user=a%S3C"})
     EXPECT_TRUE(suggests_secret("options", value)) << value;
   EXPECT_FALSE(suggests_secret("options", "noatime"));
 }
