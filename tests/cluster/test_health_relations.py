@@ -50,3 +50,35 @@ def test_a_second_failed_move_does_not_hide_the_first():
             first.cli("group", "move", "app", target, check=False)
             wait_for("the group has returned", lambda: cluster.owner_of("app", first) == "n1" and "protected" in state_of(first, "app"), 60)
             assert state_of(first, "app") == state
+
+
+@pytest.mark.long
+def test_the_health_follows_the_first_choice_of_a_takeover():
+    with WitnessCluster(3, quorum="lun") as cluster:
+        first, second, _ = cluster.nodes
+        order = "PreferredOwners=n1,n2,n3"
+        script = cluster.folder / "not-on-n2"
+        script.write_text(f"#!/bin/sh\nip address | grep -q {second.address['a']}/ || exec sleep 100000\n")
+        script.chmod(0o755)
+        add_service(first, "cache", "Parallel=1")
+        add_service(first, "waits", order, "Dependencies=cache")
+        first.cli("group", "offline", "cache@n2")
+        add_service(first, "leader", order)
+        for node in "n2", "n3":
+            add_service(first, f"only-{node}", "SameNodeAs=leader")
+            first.cli("resource", "set", f"only-{node}", f"PossibleOwners=n1,{node}")
+        add_service(first, "stays", order, "FailoverThreshold=0", program=script)
+        first.cli("group", "move", "stays", "n2", check=False)
+        wait_for("the group has returned", lambda: cluster.owner_of("stays", first) == "n1" and "protected" in state_of(first, "stays"), 60)
+        assert {name for name in ("waits", "leader", "only-n2", "only-n3", "stays") if state_of(first, name) == "protected"} == {"leader", "only-n2"}
+
+
+@pytest.mark.long
+def test_the_move_of_a_failed_group_does_not_hide_the_failure():
+    with WitnessCluster(2, quorum="lun") as cluster:
+        first = cluster.nodes[0]
+        add_service(first, "app", "PreferredOwners=n2", "FailoverThreshold=0")
+        first.cli("resource", "fail", "app", check=False)
+        wait_for("the group has failed", lambda: "group-failed" in [warning["code"] for warning in first.status()["warning_details"]], 30)
+        first.cli("group", "move", "app", "n1")
+        assert state_of(first, "app") == "not-protected"

@@ -29,7 +29,7 @@ api::Warning quorum_dependence(const api::Status& status, const Survival& surviv
                       "Show the witnesses with: holdfast quorum status");
 }
 
-// Returns the nodes on which the last stay of the group ended with a failure, within FailoverPeriod.
+// Returns the nodes on which the last stay of the group had a failure, within FailoverPeriod.
 NodeSet nodes_of_last_failures(const Situation& now, const api::GroupStatus& group) {
   const uint64_t period_ms = failover::failover_period_ms(now.tree.key(group_path(group.name())));
   NodeSet nodes;
@@ -39,7 +39,9 @@ NodeSet nodes_of_last_failures(const Situation& now, const api::GroupStatus& gro
     if (!move.from.is_none() && cause == owner_cause::resource &&
         within_span(move.wall_ms, period_ms, now.wall_ms))
       nodes.add(move.from);
-    if (!move.to.is_none()) nodes.remove(move.to);
+    if (move.to.is_none()) continue;
+    nodes.remove(move.to);
+    if (move.failed_ms != 0 && within_span(move.failed_ms, period_ms, now.wall_ms)) nodes.add(move.to);
   }
   return nodes;
 }
@@ -77,14 +79,25 @@ std::string find_standby(const Situation& now, const Unready& unready, api::Grou
   auto question =
       now.snapshot().joint_question(group->name(), PlacementCause::node_failure, NodeSet::of(owner));
   auto supposed = failover::read_group(now.tree, group->name());
+  const std::string& leader = now.relations().placed_with(group->name());
+  const NodeId first_choice =
+      place(leader == group->name()
+                ? question
+                : now.snapshot().joint_question(leader, PlacementCause::node_failure, NodeSet::of(owner)))
+          .chosen;
+  // The group leaves an unsuitable first choice only after a failed start, and only within its threshold.
+  const Tree::Key& key = now.tree.key(group_path(group->name()));
+  bool can_leave = recent_failovers(key, now.wall_ms) <
+                   std::min<uint64_t>(key.get(group::FailoverThreshold), question.nodes.size() - 1);
   std::string next;
   for (auto& node : question.nodes) {
     if (node.fitness.unfit == Unfit::paused || node.fitness.unfit == Unfit::draining)
       next = "Resume the node with: holdfast node resume " + node.name;
-    if (!node.fitness.ok()) continue;
     supposed.owner = node.id;
-    if (const auto awaited = failover::awaited_group(now.tree, supposed, now.members, {}, now.wall_ms);
-        !awaited.empty()) {
+    const auto awaited = failover::awaited_group(now.tree, supposed, now.members, {}, now.wall_ms);
+    if (node.id == first_choice && (!node.fitness.ok() || !awaited.empty())) can_leave = false;
+    if (!node.fitness.ok()) continue;
+    if (!awaited.empty()) {
       node.fitness = {Unfit::unsuitable,
                       fmt::format("would wait for group '{}', which is not online (Dependencies)", awaited)};
     } else if (!node.out_of_reach.empty() || node.connectivity != 0) {
@@ -94,7 +107,7 @@ std::string find_standby(const Situation& now, const Unready& unready, api::Grou
     } else if (failed_on.contains(node.id)) {
       node.fitness = {Unfit::unsuitable, fmt::format("has failed to run '{}'", group->name())};
       next = fmt::format("Correct the cause, then test it with: holdfast group move {} {}",
-                         shell_word(now.relations().placed_with(group->name())), node.name);
+                         shell_word(leader), node.name);
     }
   }
   const Placement placement = place(question);
@@ -104,6 +117,11 @@ std::string find_standby(const Situation& now, const Unready& unready, api::Grou
       group->set_standby(verdict.name);
     else if (verdict.node != owner)
       reasons.push_back(fmt::format("node '{}' {}", verdict.name, verdict.why));
+  for (const auto& node : question.nodes)
+    if (!group->standby().empty() && node.id == first_choice && !node.fitness.ok() && !can_leave) {
+      group->clear_standby();
+      reasons = {fmt::format("a takeover would choose node '{}', which {}", node.name, node.fitness.text())};
+    }
   if (!group->standby().empty()) return {};
   group->set_standby_problem(reasons.empty() ? "the cluster has only one node" : some_names(reasons));
   return reasons.empty() ? "Add a node. See: holdfast setup --help" : next;

@@ -39,13 +39,19 @@ void add_to_history(Edit* edit, const Tree& tree, const std::string& group, cons
   if (!change.question.empty()) edit->set(entry, history::Question, change.question);
 }
 
+void add_failure_to_history(Edit* edit, const Tree& tree, const std::string& group, uint64_t wall_ms) {
+  if (const auto moves = read_history(tree, group); !moves.empty())
+    edit->set(history_path(group) + "/" + std::to_string(moves.back().generation), group::FailedSince,
+              wall_ms);
+}
+
 std::vector<OwnerChange> read_history(const Tree& tree, const std::string& group) {
   std::vector<OwnerChange> out;
   for (const auto& name : tree.children(history_path(group))) {
     const Tree::Key& key = tree.key(history_path(group) + "/" + name);
     out.push_back({to_number<uint64_t>(name).value_or(0), key.get(history::Time),
                    NodeId{key.get(history::From)}, NodeId{key.get(history::To)}, key.get(history::Reason),
-                   key.get(history::Question), key.get(group::OwnerCause)});
+                   key.get(history::Question), key.get(group::OwnerCause), key.get(group::FailedSince)});
   }
   std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.generation < b.generation; });
   return out;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/text/shell_word.h"
+#include "core/failover/placement/history.h"
 #include "core/failover/scheduler/rules.h"
 #include "model/codes/codes.h"
 #include "model/properties/bounds.h"
@@ -229,6 +230,7 @@ bool answer_failover_request(Subject& s) {
       .set(s.path, group::FailedResourcesOf, s.now.wall_ms)
       .set(s.path, group::Reason,
            fmt::format("failed on '{}': {}; {}", s.owner_name(), cause, admission.text));
+  add_failure_to_history(&s.edit, s.tree, s.group.name, s.now.wall_ms);
   // The earlier failure has used up the failovers of a group that was Failed already.
   await_nodes(s, (s.group.failed ? node_ids(s.tree) : nodes_in(s, group::RetryAwaits)) - here, tried);
   s.decision.event = {"GROUP_STATE", "", "Failed", cause + "; " + admission.text};

@@ -5,7 +5,6 @@
 
 #include "base/error.h"
 #include "holdfast/named.h"
-#include "model/codes/codes.h"
 #include "model/codes/released_text.h"
 #include "model/health/problem_list.h"
 #include "ops/session/output.h"
@@ -43,9 +42,6 @@ bool is_node_ready(const api::Status& status, const std::string& name, const std
   const auto* node = client::find_named(status.nodes(), name);
   const auto* group = client::find_named(status.groups(), group_name);
   if (node == nullptr || group == nullptr) return true;
-  if (group->owner() != name && group->state_text() == "Online" && group->standby().empty() &&
-      !group->standby_problem().empty() && group->owner_cause() == core::owner_cause::resource)
-    return false;
   if (group->owner() == name && group->state_text() == "Failed") return false;
   return std::ranges::none_of(node->readiness_problems(), [&](const auto& problem) {
     const std::string resource = core::resource_of(problem);
@@ -76,9 +72,15 @@ void print_why(std::ostream& out, const api::Explanation& why, const api::Status
   ops::set_line_limit(page, ops::line_limit(out));
   page << text << fmt::format("If group '{}' had to be placed now\n", why.group());
   ops::Table nodes({"NODE", "READY", "REASON"});
+  const auto* group = client::find_named(status.groups(), why.group());
+  const bool lacks_standby = group != nullptr && group->state_text() == "Online" && !group->parallel() &&
+                             group->instance_of().empty() && !group->standby_problem().empty();
   for (const auto& node : why.nodes())
-    nodes.row({node.node(), node.can() && is_node_ready(status, node.node(), why.group()) ? "yes" : "no",
-               node.why()});
+    if (node.can() && lacks_standby && node.node() != why.owner())
+      nodes.row({node.node(), "no", "is allowed, but cannot take over for the cause above"});
+    else
+      nodes.row({node.node(), node.can() && is_node_ready(status, node.node(), why.group()) ? "yes" : "no",
+                 node.why()});
   nodes.print(page, "  ");
   const auto print_history = [&](const char* heading, const auto& entries, bool with_causes) {
     if (!entries.empty()) page << heading << "\n";
