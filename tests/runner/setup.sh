@@ -6,7 +6,7 @@ PACKAGES_BUILD=(build-essential cmake ninja-build ccache pkg-config libasio-dev 
   libnl-route-3-dev libsystemd-dev protobuf-compiler libprotobuf-dev libsqlite3-dev libncurses-dev libcivetweb-dev zlib1g-dev libexpat1-dev
   libexpected-dev libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libarchive-dev libblkid-dev libmount-dev libfmt-dev)
 PACKAGES_BUILD_TESTS=(libgtest-dev libgmock-dev libboost-context-dev mold python3)
-PACKAGES_LAB=(qemu-system-x86 qemu-block-extra qemu-utils mmdebstrap squashfs-tools busybox-static cpio xz-utils kmod python3 iproute2 nftables
+PACKAGES_LAB=(qemu-system-x86 qemu-block-extra qemu-utils libfaketime mmdebstrap squashfs-tools busybox-static cpio xz-utils kmod python3 iproute2 nftables
   e2fsprogs procps)
 PACKAGES_UNIT=(dbus dbus-user-session iproute2 nftables iputils-ping iputils-arping tgt sg3-utils e2fsprogs xfsprogs fdisk procps openssl
   bind9 bind9-dnsutils curl zstd acl)
