@@ -62,7 +62,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   auto config = load_node_config(path);
-  if (!served.empty()) return config && is_on_served_disk(*config, served) ? 0 : 1;
+  if (!served.empty()) return is_on_served_disk(config, served) ? 0 : 1;
   if (!new_disk.empty()) {  // for udev, which has no use for the errors of a node without a cluster
     if (config) guard_new_disk(*config, new_disk);
     return 0;

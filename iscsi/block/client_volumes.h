@@ -7,6 +7,9 @@
 
 namespace holdfast::disk {
 
+// `holdfast setup` lists the identities of the cluster's disks here, before it attaches them to a new node.
+inline constexpr const char* announced_disks_file = "/run/holdfast-announced-disks";
+
 // True if all of the block device `name`, such as "sdb1" or "dm-3", is on the disk with this identity.
 bool is_entirely_on(const std::string& name, const std::string& identity);
 

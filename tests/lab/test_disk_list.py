@@ -20,6 +20,10 @@ def test_disks_are_listed_and_chosen_by_suffix(lab):
     n2.check(f"mkfs.ext4 -q {names[USED]} && mkdir -p /mnt/used && mount {names[USED]} /mnt/used", timeout=120)
     local = disks_by_mib(n1, "--local")
     assert local[96]["empty"] and not local[128]["empty"] and "ext4" in local[128]["contents"], local
+    device = local[128]["nodes"][0]["device"]
+    for announced, seen in (local[128]["identity"], "holdfast_served"), ("", "ext4"):  # As `holdfast setup` does on a new node.
+        n1.check(f"echo {announced} >/run/holdfast-announced-disks && udevadm trigger --settle {device} && "
+                 f"udevadm info {device} | grep ID_FS_TYPE={seen}", timeout=120)
     n2.check(f"sg_persist --out --register --param-sark=7 {names[SPARE]}")
     registered = disks_by_mib(n1, "--local")[96]
     assert not registered["empty"] and "registered" in registered["contents"], registered

@@ -76,11 +76,13 @@ void warn_of_absent_disks(Context& context, const std::vector<api::Command>& com
     if (const auto identity = disk::identify(name); identity && !disk::find_paths(*identity))
       absent.insert(*identity);
   };
-  for (const auto& command : commands)
+  for (const auto& command : commands) {
+    if (command.verb() == api::Command::QUORUM_REPLACE) check(command.target());
     for (const auto& property : command.properties()) {
       if (property.name() == "Device" && !property.value().empty()) check(property.value());
       if (property.name() == "Witnesses") std::ranges::for_each(property.list(), check);
     }
+  }
   if (absent.empty()) return;
   const auto list = list_disks(context);
   if (!list)

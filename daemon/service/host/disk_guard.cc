@@ -1,6 +1,7 @@
 #include "service/host/disk_guard.h"
 
 #include <algorithm>
+#include "base/io/read_file.h"
 #include "iscsi/block/client_volumes.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/scsi/join.h"
@@ -68,13 +69,18 @@ void guard_new_disk(const NodeConfig& config, const std::string& path) {
   guard(config, path);
 }
 
-bool is_on_served_disk(const NodeConfig& config, const std::string& device) {
-  const auto tree = Replica::load_tree(config.replica_path(), "resources");
-  return tree && std::ranges::any_of(tree->children("resources"), [&](const std::string& name) {
-           return (core::failover::is_served_whole(*tree, name) ||
-                   !core::failover::mirror_of(*tree, name).empty()) &&
-                  disk::is_entirely_on(device, core::disk_of(*tree, name));
-         });
+bool is_on_served_disk(const Result<NodeConfig>& config, const std::string& device) {
+  const auto tree = config.and_then(
+      [](const NodeConfig& node) { return Replica::load_tree(node.replica_path(), "resources"); });
+  if (!tree || tree->children("resources").empty())
+    return std::ranges::any_of(read_lines(disk::announced_disks_file), [&](const std::string& identity) {
+      return disk::is_entirely_on(device, identity);
+    });
+  return std::ranges::any_of(tree->children("resources"), [&](const std::string& name) {
+    return (core::failover::is_served_whole(*tree, name) ||
+            !core::failover::mirror_of(*tree, name).empty()) &&
+           disk::is_entirely_on(device, core::disk_of(*tree, name));
+  });
 }
 
 }  // namespace holdfast

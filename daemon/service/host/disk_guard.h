@@ -17,7 +17,7 @@ void guard_disks(const NodeConfig& config);
 void guard_new_disk(const NodeConfig& config, const std::string& path);
 
 // True if the block device with this kernel name is on a disk that an iscsi-target serves whole, or on a half
-// of a mirror.
-bool is_on_served_disk(const NodeConfig& config, const std::string& device);
+// of a mirror. Until the node knows the resources, every announced disk counts.
+bool is_on_served_disk(const Result<NodeConfig>& config, const std::string& device);
 
 }  // namespace holdfast

@@ -135,13 +135,14 @@ int quorum_replace(Context& c, const ChangeOptions& given) {
   if (!o.object.empty() || is_file_witness(*typed) || typed->starts_with(witness::Token::prefix))
     return change_witnesses(c, {*typed}, o.object, true);
   const std::string device = witness_name(*typed, {});
+  api::Command command;
+  command.set_verb(api::Command::QUORUM_REPLACE);
+  command.set_target(device);
+  warn_of_absent_disks(c, {command});
   if (const int no =
           confirm_on_terminal(c, fmt::format("This overwrites the LUN {} with the quorum", redact(device))))
     return no;
   if (auto fit = test_new_device(c, device); !fit) return report(c, fit.error());
-  api::Command command;
-  command.set_verb(api::Command::QUORUM_REPLACE);
-  command.set_target(device);
   return run_command(c, command, true, fmt::format("The quorum is now on {}", redact(device)));
 }
 

@@ -115,7 +115,9 @@ int disk_dismount(Context& context, const DismountOptions& given) {
   auto device = fs::block_device_number(o.device);
   if (!device) {
     if (device.error().hint.empty())
-      device.error().hint = "Specify the device, not its mount point. Show both with: findmnt";
+      device.error().hint = o.device.starts_with('/')
+                                ? "Specify the device, not its mount point. Show both with: findmnt"
+                                : "List the disks with: holdfast disk list --local";
     return refuse(device.error());
   }
   const Picture before = look(*device);

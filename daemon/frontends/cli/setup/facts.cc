@@ -3,9 +3,11 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text/shell_word.h"
+#include "frontends/cli/setup/storage.h"
 #include "model/codes/codes.h"
 #include "model/health/problem_kinds.h"
 #include "model/health/test_results.h"
+#include "netaddr/address.h"
 
 namespace holdfast::setup {
 namespace {
@@ -94,7 +96,7 @@ IscsiPaths parse_paths(const std::string& text) {
     const auto words = split(line, ' ');
     if (words.size() != 2 || !is_alphanumeric(words[1], ".-_:@")) continue;
     if (const auto portal = split(words[0], ','); portal.size() == 2 && to_number<int>(portal[1]))
-      paths[{words[1], portal[0]}] = portal[1];
+      paths[{words[1], parse_portal(portal[0]).value_or(portal[0])}] = portal[1];
   }
   return paths;
 }
@@ -115,7 +117,7 @@ Iscsi parse_iscsi(Facts& facts) {
       continue;
     }
     const uint16_t port = to_number<uint16_t>(record["node.conn[0].port"]).value_or(0);
-    iscsi.records[{record["node.name"], host_port(record["node.conn[0].address"], port)}] |=
+    iscsi.records[{record["node.name"], portal_text(record["node.conn[0].address"], port)}] |=
         record["node.startup"] == "automatic" || record["node.conn[0].startup"] == "automatic";
     record.clear();
   }
@@ -192,6 +194,11 @@ void parse_system(Facts& facts, Host* host) {
 }
 
 }  // namespace
+
+std::string portal_text(const std::string& address, uint16_t port) {
+  const auto parsed = netaddr::Address::parse(address);
+  return host_port(parsed ? parsed->to_string() : address, port);
+}
 
 std::string facts_script(const std::vector<std::string>& portals) {
   std::string script = R"sh(exec 2>/dev/null; fact() { printf '\n== %s %s\n' "$1" $?; }; fact start; )sh";

@@ -68,6 +68,8 @@ struct Host : ops::CheckedHost {
 };
 using Hosts = std::vector<Host>;
 
+// Returns ADDRESS:PORT. iscsiadm treats all spellings of an address as equal, so setup uses only one.
+std::string portal_text(const std::string& address, uint16_t port);
 // The script also asks `portals` for their targets, without storing the answer.
 std::string facts_script(const std::vector<std::string>& portals);
 Result<Host> parse_facts(const std::string& name, const std::string& output);

@@ -106,6 +106,15 @@ void plan_firewall(const Host& host, const Addresses& addresses, Plan* plan) {
                                         host.name, firewall, network,
                                         firewall_rule(firewall, fmt::format("{}/{}", address, own->prefix))));
   }
+  // The administrator of a working cluster may have limited the ports to some sources.
+  if (host.cluster && host.cluster->nodes.size() > 1) {
+    if (!zones.empty() &&
+        (addresses.size() > host.cluster->nodes.size() || !host.cluster->pending_nodes.empty()))
+      plan->notes.push_back(
+          fmt::format("{} lacks the firewalld service holdfast in zone {}. Allow it for the new nodes",
+                      host.name, join(zones)));
+    return;
+  }
   // firewalld can use a newly installed service only after a reload, which would drop its runtime rules.
   for (const auto& zone : zones)
     plan->steps.push_back(

@@ -9,8 +9,7 @@ namespace holdfast::setup {
 struct Step {
   enum Kind {
     plain,
-    optional,    // Setup reports a failure, and continues.
-    check,       // Like optional, but a failed fencing test stops setup. The output is always shown.
+    check,       // Setup shows the output. Only a failed fencing test stops setup.
     reads_chap,  // Standard input has the CHAP settings.
     prints_token,
     reads_token,  // Standard input has the last token.
@@ -19,6 +18,7 @@ struct Step {
   std::string purpose;  // Completes "Cannot …".
   std::string command;  // Shell text, which is shown exactly as it runs. It never contains a secret.
   Kind kind = plain;
+  bool is_optional = false;  // Setup reports a failure, and continues.
 };
 
 struct Plan {

@@ -59,7 +59,8 @@ Status compare_hosts(const Hosts& hosts, Plan* plan) {
 
 void plan_modules(const Host& host, const Options& options, Plan* plan) {
   if (!host.facts.module && host.module_installed)
-    plan->steps.push_back({host.name, "load the kernel module", "modprobe holdfast", Step::optional});
+    plan->steps.push_back(
+        {host.name, "load the kernel module", "modprobe holdfast", Step::plain, /*is_optional=*/true});
   else if (!host.facts.module)
     plan->notes.push_back(
         fmt::format("{} has no kernel module, so only reservations stop its writes. Run there: {} && "
@@ -68,8 +69,8 @@ void plan_modules(const Host& host, const Options& options, Plan* plan) {
   if (options.no_watchdog || !host.watchdog.empty() || host.watchdog_busy) return;
   if (!host.watchdog_exists || (host.softdog_loaded && !host.softdog_at_boot))
     plan->steps.push_back({host.name, "load the software watchdog",
-                           fmt::format("modprobe softdog && echo softdog >{}", softdog_file),
-                           Step::optional});
+                           fmt::format("modprobe softdog && echo softdog >{}", softdog_file), Step::plain,
+                           /*is_optional=*/true});
 }
 
 }  // namespace

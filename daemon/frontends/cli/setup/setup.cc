@@ -68,7 +68,10 @@ class Session {
       return finish(first.notes);
     }
     if (can_ask()) RETURN_IF_ERROR(ask_for_disks());
-    HOLDFAST_TRY(const Plan second, plan_cluster(hosts_, options_));
+    HOLDFAST_TRY(Plan second, plan_cluster(hosts_, options_));
+    // An empty plan is not shown, but its firewall rules are needed before the join.
+    if (first.steps.empty())
+      second.notes.insert(second.notes.begin(), first.notes.begin(), first.notes.end());
     RETURN_IF_ERROR(carry_out(second, "set up the cluster"));
     HOLDFAST_TRY(const auto notes, verify());
     return finish(notes);
@@ -211,7 +214,7 @@ class Session {
       }
     }
     const std::string failure = fmt::format("Cannot {} on {}", step.purpose, step.host);
-    if (step.kind != Step::optional)
+    if (!step.is_optional)
       return fail(
           ErrorCode::io,
           with_reason(failure, context_.json ? output : "the command failed with the output above"), 0,
@@ -234,7 +237,7 @@ class Session {
     for (const auto planner : {plan_hosts, plan_cluster}) {
       HOLDFAST_TRY(const Plan rest, planner(hosts_, options_));
       for (const Step& step : rest.steps)
-        if (step.kind != Step::optional && !options_.dry_run)
+        if (!step.is_optional && !options_.dry_run)
           return fail(ErrorCode::io,
                       fmt::format("Cannot {} on {}: the step had no lasting effect", step.purpose, step.host),
                       0, "Run its command on that host, and repeat setup: " + step.command);

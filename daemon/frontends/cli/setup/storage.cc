@@ -4,6 +4,7 @@
 #include "base/text/shell_word.h"
 #include "base/text/wwn.h"
 #include "frontends/cli/setup/networks.h"
+#include "iscsi/block/client_volumes.h"
 
 namespace holdfast::setup {
 namespace {
@@ -59,7 +60,9 @@ void report_manual_records(const Host& host, Plan* plan) {
                       host.name, record_command(path), at_boot));
 }
 
-void plan_login(const Host& host, const IscsiPath& path, const std::string& tag, bool chap, Plan* plan) {
+void plan_login(const Host& host, const IscsiPath& path, const std::string& tag, const Options& options,
+                Plan* plan) {
+  const bool chap = !options.chap_file.empty();
   if (host.iscsi.sessions.contains(path)) return;
   const bool is_new = !host.iscsi.records.contains(path);
   // iscsiadm resolves names when it selects records, so the commands for a new record could change an old
@@ -77,6 +80,7 @@ void plan_login(const Host& host, const IscsiPath& path, const std::string& tag,
   const std::string group = is_new && !tag.empty() ? "," + tag : "";
   const std::string iscsiadm = record_command({path.target, path.portal + group});
   Step step{host.name, "log in to " + path.portal, fmt::format("record() {{ {} \"$@\"; }}\n", iscsiadm)};
+  step.is_optional = !is_in(path.portal, options.portals);  // An array can advertise a dead port.
   if (is_new) step.command += "record -o new && ";
   if (is_new && chap) {  // iscsiadm accepts a secret only as an argument, which every user could see.
     const std::string file = fmt::format("{}/{},{}{}", path.target, address_of(path.portal),
@@ -98,6 +102,18 @@ bool is_cluster_disk(const Disk& disk) {
   return disk.use == "quorum" || disk.use == "resource";
 }
 
+// udev would otherwise assemble a running mirror, or activate the volumes of an exported disk.
+void announce_disks(const Hosts& hosts, const Host& host, Plan* plan) {
+  std::set<std::string> words;
+  for (const Host& member : hosts)
+    for (const auto& [identity, disk] : member.disks)
+      if (disk.use == "resource") words.insert(shell_word(identity));
+  if (!host.configured() && !words.empty())
+    plan->steps.push_back(
+        {host.name, "keep udev from activating the cluster's disks",
+         fmt::format("printf '%s\\n' {} >{}", join(words, " "), disk::announced_disks_file)});
+}
+
 Status plan_maps(const Host& host, const std::set<std::string>& identities, Plan* plan) {
   bool active = host.multipath_active;
   for (const auto& identity : identities) {
@@ -106,6 +122,11 @@ Status plan_maps(const Host& host, const std::set<std::string>& identities, Plan
           fmt::format("Cannot add {}: the host does not see the cluster's disk {}", host.name, identity),
           attach_hint);
     const Disk& disk = host.disks.at(identity);
+    if (disk.use == "host" && !host.configured())
+      return refusal(
+          fmt::format("Cannot add {}: the host has a mount, volume or array on the cluster's disk {}",
+                      host.name, identity),
+          "Show it there with lsblk, deactivate it, and repeat setup");
     // A map shortens the timeout of the whole iSCSI session, which only harms a single path.
     if (!disk.device.starts_with("/dev/sd") || disk.paths < 2) continue;
     const std::string add =
@@ -133,9 +154,9 @@ Status plan_maps(const Host& host, const std::set<std::string>& identities, Plan
 }  // namespace
 
 Result<std::string> parse_portal(const std::string& text) {
-  if (check_ip_address(text)) return host_port(text, iscsi_port);
+  if (check_ip_address(text)) return portal_text(text, iscsi_port);
   const auto port = to_number<uint16_t>(port_of(text));
-  if (port && check_ip_address(address_of(text))) return host_port(address_of(text), *port);
+  if (port && check_ip_address(address_of(text))) return portal_text(address_of(text), *port);
   return refusal("Cannot use the portal: expected an IP address with an optional port",
                  "Write for example: --portal 198.51.100.10:3260");
 }
@@ -166,7 +187,10 @@ std::set<std::string> offered_targets(const Hosts& hosts) {
 }
 
 Status plan_logins(const Hosts& hosts, const Options& options, Plan* plan) {
-  for (const Host& host : hosts) report_manual_records(host, plan);
+  for (const Host& host : hosts) {
+    report_manual_records(host, plan);
+    announce_disks(hosts, host, plan);
+  }
   if (options.portals.empty()) {
     if (!options.targets.empty() || !options.chap_file.empty())
       plan->notes.emplace_back("--target and --chap-file have no effect without --portal ADDRESS");
@@ -192,7 +216,7 @@ Status plan_logins(const Hosts& hosts, const Options& options, Plan* plan) {
                       host.facts.initiator));
     for (const auto& target : targets) {
       HOLDFAST_TRY(const auto paths, paths_to(host, target, options, plan));
-      for (const auto& [path, tag] : paths) plan_login(host, path, tag, !options.chap_file.empty(), plan);
+      for (const auto& [path, tag] : paths) plan_login(host, path, tag, options, plan);
     }
   }
   return {};

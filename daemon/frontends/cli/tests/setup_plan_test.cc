@@ -237,6 +237,23 @@ TEST_F(SetupPlan, RefusesAReinstalledNodeBeforeAnyStep) {
   EXPECT_EQ(first(), "");
 }
 
+TEST_F(SetupPlan, KeepsTheFirewallOfAMember) {
+  finish_cluster();
+  hosts[0].closed_zones = {{"lan", "public"}};
+  EXPECT_EQ(first(), "");
+  add_host();
+  EXPECT_THAT(first(), only_note("zone public"));
+}
+
+TEST_F(SetupPlan, ANewNodeDoesNotActivateTheDisksOfTheCluster) {
+  finish_cluster();
+  for (Host& host : hosts) host.disks[spare].use = "resource";
+  add_host().disks[spare].use = "host";
+  options.portals = {path.portal};
+  EXPECT_THAT(first(), StartsWith("n3# printf '%s\\n' " + spare + " >/run/"));
+  EXPECT_THAT(second(), refused("volume or array"));
+}
+
 TEST_F(SetupPlan, RefusesWrongHosts) {
   finish_cluster();
   hosts[0].facts.initiator = hosts[1].facts.initiator = "iqn.x:clone";
@@ -254,6 +271,7 @@ TEST_F(SetupPlan, RefusesWrongHosts) {
 TEST(SetupInput, RejectsBadInputWithoutQuotingSecrets) {
   EXPECT_EQ(parse_portal("2001:db8::1").value(), "[2001:db8::1]:3260");
   EXPECT_EQ(parse_portal("[2001:db8::1]:99").value(), "[2001:db8::1]:99");
+  EXPECT_EQ(parse_portal("2001:DB8:0::1").value(), "[2001:db8::1]:3260");
   EXPECT_FALSE(parse_portal("192.0.2.1:99999"));
   EXPECT_THAT(chap_settings("username=u\r\npassword = a=b\n").value(), HasSubstr("auth.password = a=b\n"));
   for (const char* text : {"hunter2", "password=hunter2", "username=u\npassword=hunter2\npassword_in=x"}) {
