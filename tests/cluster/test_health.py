@@ -34,6 +34,9 @@ def test_a_test_removes_its_note():
         node.cli("alert", "test", "ops")
         node.cli("group", "move", "web")
         assert node.status()["health"]["problems"] == []
+        node.cli("resource", "offline", "web-ip")
+        assert "the needed resource 'web-ip' is set to stay offline" in node.cli("status").stdout
+        node.cli("group", "online", "web")
         for command, state in ("cluster maintenance", "maintenance"), ("cluster maintenance --off", "protected"), ("group offline web", "offline"):
             node.cli(*command.split())
             assert state_of(node) == state

@@ -173,7 +173,12 @@ Status exercise_disk(const Context& context, const std::vector<CheckedNode>& nod
     const DiskPart lost = held.get(), won = taken.get();
     validate_exercise(shown, lost, won, report);
   }
-  if (const Status stored = record_fencing_test(context, members, report->findings.size() == sound); !stored)
+  // An absent node may have failed the recorded test.
+  const bool has_passed = report->findings.size() == sound;
+  if (has_passed && members.size() < nodes.size())
+    report->remarks.emplace_back(
+        "The status keeps its earlier result, because not all nodes took part in the fencing test");
+  else if (const Status stored = record_fencing_test(context, members, has_passed); !stored)
     report->remarks.push_back("Warning: Cannot record the result of the fencing test: " +
                               stored.error().text());
   return {};

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <optional>
+#include <set>
 
 #include "base/strings.h"
 #include "base/text/shell_word.h"
@@ -134,7 +135,8 @@ class Assessor {
                         "Follow the progress with: holdfast watch"};
     }
     if (group_.state_text() == "Offline")
-      return down(first_of({blocker, own(warning::new_resource_failed), own(warning::group_offline)}));
+      return down(first_of(
+          {blocker, own(warning::new_resource_failed), stopped_provider(), own(warning::group_offline)}));
     for (const auto* resource : service_.resources)
       if (const std::string why = blockage_of(*resource); !why.empty())
         return down(problems_.add(finding::service_blocked, why,
@@ -148,7 +150,22 @@ class Assessor {
     if (HealthProblem* added = own(warning::new_resource_failed);
         added != nullptr && std::ranges::any_of(service_.resources, serves_clients))
       return unprotected(added, "");
-    return down(first_of({blocker, own(warning::new_resource_failed), own(warning::group_partly_online)}));
+    return down(first_of(
+        {blocker, own(warning::new_resource_failed), stopped_provider(), own(warning::group_partly_online)}));
+  }
+
+  // Returns null unless a resource that should run depends on a resource that is offline on purpose.
+  HealthProblem* stopped_provider() {
+    std::set<std::string> needed;
+    for (const auto* resource : service_.resources)
+      if (!resource->offline_on_purpose())
+        needed.insert(resource->dependencies().begin(), resource->dependencies().end());
+    for (const auto* resource : service_.resources)
+      if (resource->offline_on_purpose() && needed.contains(resource->name()))
+        return problems_.add(warning::group_offline,
+                             fmt::format("the needed resource '{}' is set to stay offline", resource->name()),
+                             "Start it with: holdfast resource online " + shell_word(resource->name()));
+    return nullptr;
   }
 
   std::string blockage_of(const api::ResourceStatus& resource) const {
