@@ -43,8 +43,11 @@ def test_a_client_writes_across_a_power_cut(lab):
     wait_for_commits(n2)
     committed = n2.check("systemctl stop writer && cat /root/committed", timeout=120).split()
     assert set(committed) <= set(n2.check(f"{PSQL} 'SELECT number FROM rows'", timeout=120).split())
-    reader.step(n2, "holdfast status", [])
+    reader.step(n2, "holdfast status", ["... db is not protected...", "WARNING for db: Node 'n1' is down..."])
 
     reader.step(n1, "holdfast node list", ["n1 ... Up ..."])  # Boots the node.
     check_cluster(lab, ["n1", "n2"])
-    reader.step(n1, "holdfast status", [])
+    n1.wait("the database is protected again", "holdfast status | grep 'db is protected.$'", 120, 5)
+
+    n1.check("holdfast --yes --wait 600 group prepare db --undo", timeout=600)
+    assert n1.check("cd /; runuser -u postgres -- psql -Atc 'SHOW data_directory'", timeout=120).startswith("/var/lib/postgresql/")
