@@ -2,9 +2,12 @@
 //
 // The owner captures the files when they change and after the resource stops, and restores the newest version
 // before it starts. The locker writes each capture to the quorum LUN, and then commits an update that makes
-// it a version. A version is therefore always complete, and a lost capture is sent again. Invariants: R1  A
-// resource starts only on its newest version, possibly with the unstored changes that it left on this node.
-// R2  The space of a version on the LUN is not overwritten while the database refers to it.
+// it a version. A version is therefore always complete, and a lost capture is sent again.
+//
+// Invariants:
+//   R1  A resource starts only on its newest version, possibly with the unstored changes that it left on this
+//       node.
+//   R2  The space of a version on the LUN is not overwritten while the database refers to it.
 #pragma once
 
 #include <functional>

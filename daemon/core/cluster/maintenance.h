@@ -1,8 +1,11 @@
 // During node maintenance, the resources keep running without holdfastd, and do not fail over. See
-// docs/internals/protocols/maintenance.md. Invariants: R1  Only a node's own committed update prolongs its
-// lease, counted from before the proposal. Other nodes count from when they learn of it. R2  The update is
-// removed only after the prolongation has ended: by the node when all its monitors know, or by the locker
-// when the time has passed on any clock.
+// docs/internals/protocols/maintenance.md.
+//
+// Invariants:
+//   R1  Only a node's own committed update prolongs its lease, counted from before the proposal. Other nodes
+//       count from when they learn of it.
+//   R2  The update is removed only after the prolongation has ended: by the node when all its monitors know,
+//       or by the locker when the time has passed on any clock.
 #pragma once
 
 #include <map>

@@ -1,6 +1,8 @@
 // Tests whether a fence device belongs to its node. Each member asks the device of the next member.
-//   - F7 A device is trusted only after it has reported "on" for a member, and only with the same settings.
-//   - F8 A device loses the trust if it reports "off" for a node that stays a member, except during a fence.
+//
+// Invariants:
+//   F7  A device is trusted only after it has reported "on" for a member, and only with the same settings.
+//   F8  A device loses the trust if it reports "off" for a node that stays a member, except during a fence.
 #pragma once
 
 #include <functional>

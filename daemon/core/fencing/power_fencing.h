@@ -1,7 +1,10 @@
 // Powers a node off through its fence agent. Runs on the quorum owner, for one node at a time.
-// F4 The action `off` runs only with a valid lease, after a committed request that names the victim's Joins.
-// F5 A node that a request names does not fence.
-// F6 The power-off is recorded only after `status` has confirmed it, and the victim has left the view.
+//
+// Invariants:
+//   F4  The action `off` runs only with a valid lease, after a committed request that names the victim's
+//       Joins.
+//   F5  A node that a request names does not fence.
+//   F6  The power-off is recorded only after `status` has confirmed it, and the victim has left the view.
 #pragma once
 
 #include <functional>

@@ -1,7 +1,9 @@
 // Makes and withdraws this node's reset promises, and publishes its watchdog timeout.
-// F1 A group with AwaitReset starts only after the monitor has confirmed the promise, and this incarnation
-//    has committed it.
-// F2 The promise ends only while the lease is valid.
+//
+// Invariants:
+//   F1  A group with AwaitReset starts only after the monitor has confirmed the promise, and this incarnation
+//       has committed it.
+//   F2  The promise ends only while the lease is valid.
 #pragma once
 
 #include <functional>

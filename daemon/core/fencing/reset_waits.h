@@ -1,6 +1,9 @@
 // Releases the groups of an absent node when its watchdog must have reset the machine. Every member counts
 // the time, because any member may become the quorum owner.
-// F3 The count starts after the node's lease has expired, and starts again after every view with that node.
+//
+// Invariants:
+//   F3  The count starts after the node's lease has expired, and starts again after every view with that
+//       node.
 #pragma once
 
 #include <map>

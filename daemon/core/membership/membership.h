@@ -1,10 +1,13 @@
 // Implements heartbeats, join, leave and regroup, and keeps the views of all members identical. See
 // docs/internals/protocols/membership.md. Each datagram is self-contained, so loss, duplication and
-// reordering need no special handling. Invariants: R1  The installed epoch never decreases, and a view is
-// installed only after it has won the quorum. R2  A node accepts at most one nomination per epoch, and none
-// below an accepted one. R3  A member echoes no heartbeats during a regroup, so the lease of a removed node
-// expires. R4  A member leaves when it hears of a newer epoch that excludes it. R5  A starved node listens
-// before it accuses another node.
+// reordering need no special handling.
+//
+// Invariants:
+//   R1  The installed epoch never decreases, and a view is installed only after it has won the quorum.
+//   R2  A node accepts at most one nomination per epoch, and none below an accepted one.
+//   R3  A member echoes no heartbeats during a regroup, so the lease of a removed node expires.
+//   R4  A member leaves when it hears of a newer epoch that excludes it.
+//   R5  A starved node listens before it accuses another node.
 #pragma once
 
 #include <array>

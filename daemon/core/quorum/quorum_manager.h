@@ -1,9 +1,12 @@
 // Decides whether a view may act. The quorum is a compare-and-set on a SCSI-3 persistent reservation (type 1,
-// Write Exclusive), whose key encodes the epoch. See docs/internals/protocols/quorum.md. Invariants: R1  A
-// preempt replaces a nominated key, or a key older than the superblock, never the key of a competitor. R2  A
-// win is reported only after the reservation and the durable superblock have been read back. R3  The owner
-// writes only through the session that registered the key of the current epoch. R4  A LUN that does not
-// answer is never a conflict.
+// Write Exclusive), whose key encodes the epoch. See docs/internals/protocols/quorum.md.
+//
+// Invariants:
+//   R1  A preempt replaces a nominated key, or a key older than the superblock, never the key of a
+//       competitor.
+//   R2  A win is reported only after the reservation and the durable superblock have been read back.
+//   R3  The owner writes only through the session that registered the key of the current epoch.
+//   R4  A LUN that does not answer is never a conflict.
 //
 // Once the quorum has a witness set, QuorumManager passes its work on to Majority.
 #pragma once

@@ -3,10 +3,14 @@
 // The quorum owner is the locker. It validates and orders each transaction, and sends and logs it in
 // parallel. An update is committed when all members have acknowledged it and it is durable in the log.
 // Updates that arrive during a round form the next round. Each stage of a bulk transaction takes its own
-// step, so heartbeats continue. Invariants: R1  Pending updates are contiguous: committed+1 .. received. R2
-// An update has no external effect, including its answer, before its commit. R3  No sequence number is
-// assigned before the view has recovered. R4  A transaction is validated against all earlier ordered updates,
-// so applying it cannot fail. R5  Each uncommitted update is in the current round or the next round.
+// step, so heartbeats continue.
+//
+// Invariants:
+//   R1  Pending updates are contiguous: committed+1 .. received.
+//   R2  An update has no external effect, including its answer, before its commit.
+//   R3  No sequence number is assigned before the view has recovered.
+//   R4  A transaction is validated against all earlier ordered updates, so applying it cannot fail.
+//   R5  Each uncommitted update is in the current round or the next round.
 #pragma once
 
 #include <deque>

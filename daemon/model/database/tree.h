@@ -5,10 +5,10 @@
 // same tree cannot fail. Not thread-safe: the core's thread owns the tree.
 //
 // Invariants:
-//   R1  every key's parent exists.
+//   R1  Every key's parent exists.
 //   R2  changed_at of a key is the sequence of the last transaction that touched it or created or deleted a
-//   child; newest_below is the same of the key and everything below it.
-//   R3  the index has each resource that names a group, and nothing else.
+//       child; newest_below is the same of the key and everything below it.
+//   R3  The index has each resource that names a group, and nothing else.
 #pragma once
 
 #include <cstdint>

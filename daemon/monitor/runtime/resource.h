@@ -1,12 +1,14 @@
 // One resource of this monitor: executes orders one after the other, polls, holds, terminates, reports.
 //
 // All members run on the main loop. Plug-in calls run on two lanes: `worker_` (everything that is serialised)
-// and `urgent_` (terminate, hold, release). Invariants:
-//   R1  at most one call is on the worker lane; orders wait for it.
-//   R2  after a terminate the resource counts as ended only when a call that ran beside it has returned, or
+// and `urgent_` (terminate, hold, release).
+//
+// Invariants:
+//   R1  At most one call is on the worker lane; orders wait for it.
+//   R2  After a terminate the resource counts as ended only when a call that ran beside it has returned, or
 //       was given up after a grace; after an online that ran beside it terminate is called once more.
-//   R3  an order that came too late, or from an older generation, changes nothing.
-//   R4  an unguarded resource is never taken online without a valid lease, and is held when the lease lapses,
+//   R3  An order that came too late, or from an older generation, changes nothing.
+//   R4  An unguarded resource is never taken online without a valid lease, and is held when the lease lapses,
 //       whatever it is doing then. So is what could not be ended.
 #pragma once
 

@@ -1,10 +1,12 @@
 // Channel: the ordered, acknowledged stream of messages between one life of this node and one life of a peer.
 // Pure: it holds what is queued, sent and received, and outlives the sessions that carry it.
 // See docs/internals/protocols/transport.md, "Channel".
+//
 // Invariants:
-//   C1  frames carry consecutive sequence numbers from 1; what the peer acknowledged is forgotten, nothing
-//   else is. C2  the receiver delivers each message at most once, in the order of its numbers. C3  a message
-//   of an epoch older than the current one is neither sent as data nor delivered.
+//   C1  Frames carry consecutive sequence numbers from 1; what the peer acknowledged is forgotten, nothing
+//       else is.
+//   C2  The receiver delivers each message at most once, in the order of its numbers.
+//   C3  A message of an epoch older than the current one is neither sent as data nor delivered.
 #pragma once
 
 #include <cstdint>

@@ -1,9 +1,11 @@
 // PeerLink: everything about one peer: its current life, its channel, its heartbeat keys, its session, and
 // when and over which network to dial. The node with the lower id dials. See
-// docs/internals/protocols/transport.md, "Sessions". Invariants:
-//   L1  at most one session is active; a session replaces another only with a higher number of the same
-//   dialer's life. L2  the channel is reset exactly when the peer's life changes or the peer forgot this
-//   life.
+// docs/internals/protocols/transport.md, "Sessions".
+//
+// Invariants:
+//   L1  At most one session is active; a session replaces another only with a higher number of the same
+//       dialer's life.
+//   L2  The channel is reset exactly when the peer's life changes or the peer forgot this life.
 #pragma once
 
 #include <array>

@@ -1,21 +1,15 @@
 // The executor runs on every node. It orders one ResourceMachine for each resource, so that they match the
-// committed ownership, and publishes their states. Invariants:
+// committed ownership, and publishes their states.
 //
-// R1  A resource starts only on the committed owner of its group, in the current generation.
-//
-// R2  Providers start before their dependents, and stop after them.
-//
-// R3  A resource that is not disk-fenced starts only when no removed node can still run it.
-//
-// R4  Nothing starts before the `Joins` of this incarnation is committed.
-//
-// R5  A release is valid only while the group's key is unchanged since all resources stopped.
-//
-// R6  A running resource stays in its monitor.
-//
-// R7  If a resource fails to stop, its group is not released, and no other node starts it.
-//
-// R8  A group starts after the groups that it requires, and after its rivals have stopped here.
+// Invariants:
+//   R1  A resource starts only on the committed owner of its group, in the current generation.
+//   R2  Providers start before their dependents, and stop after them.
+//   R3  A resource that is not disk-fenced starts only when no removed node can still run it.
+//   R4  Nothing starts before the `Joins` of this incarnation is committed.
+//   R5  A release is valid only while the group's key is unchanged since all resources stopped.
+//   R6  A running resource stays in its monitor.
+//   R7  If a resource fails to stop, its group is not released, and no other node starts it.
+//   R8  A group starts after the groups that it requires, and after its rivals have stopped here.
 #pragma once
 
 #include <map>

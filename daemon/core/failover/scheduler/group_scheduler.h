@@ -1,8 +1,8 @@
-// Runs decide() on the locker, and proposes its decisions. Invariants:
+// Runs decide() on the locker, and proposes its decisions.
 //
-// R1  Each group has at most one pending proposal, whose preconditions make a repetition harmless.
-//
-// R2  The owner changes only after it has released the group, or has left the view without rejoining.
+// Invariants:
+//   R1  Each group has at most one pending proposal, whose preconditions make a repetition harmless.
+//   R2  The owner changes only after it has released the group, or has left the view without rejoining.
 #pragma once
 
 #include <map>

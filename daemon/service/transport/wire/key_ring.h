@@ -1,12 +1,11 @@
 // KeyRing: the heartbeat keys shared with one peer, newest session last.
 //
 // Heartbeats must not stop because a TLS session breaks or moves, so keys outlive their session:
-//   K1  a key is good for receipt from the hello on, before the peer can use it; one whose session was never
-//   used
-//       goes away with it.
-//   K2  a key is used for sending only when the peer is known to accept it.
-//   K3  older keys go when the peer uses a newer one, and all go when the peer's life or its place in the
-//   cluster ends.
+//   K1  A key is good for receipt from the hello on, before the peer can use it; one whose session was never
+//       used goes away with it.
+//   K2  A key is used for sending only when the peer is known to accept it.
+//   K3  Older keys go when the peer uses a newer one, and all go when the peer's life or its place in the
+//       cluster ends.
 #pragma once
 
 #include <cstdint>
