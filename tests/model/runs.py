@@ -58,7 +58,7 @@ MUTANTS = [
     run("abandoned-won", "EPOCHS=4 CRASHES=1 RESTARTS=1 M_ABANDONED_LIVES M_JUDGE_ONCE M_NO_REMOVED",
         "an abandoned key is replaced although a superblock names it"),
     run("no-attention", "EPOCHS=3 RESIGNS=1 M_NO_ATTENTION", "a write is repeated after a unit attention"),
-    run("no-r3", "EPOCHS=3 LOST=1 RESIGNS=1 M_NO_R3", "an owner writes over a session that has not re-keyed"),
+    run("no-q3", "EPOCHS=3 LOST=1 RESIGNS=1 M_NO_Q3", "an owner writes over a session that has not re-keyed"),
     run("open-lane", "EPOCHS=3 LOST=1 RESIGNS=1 M_OPEN_LANE",
         "an owner whose contest reopened the session and ended unreachable writes what waited for the log"),
     run("no-own-abort", "EPOCHS=3 LOST=1 LATE NO_RESET M_NO_OWN_ABORT", "without a reset, a node does not abort its own key"),

@@ -13,7 +13,7 @@ inline write_log() {
   :: else -> ON(degraded, me)
   fi
 }
-#ifdef M_NO_R3
+#ifdef M_NO_Q3
 #define MAY_LOG 1
 #elif defined(M_OPEN_LANE)
 #define MAY_LOG (!BIT(degraded, me))

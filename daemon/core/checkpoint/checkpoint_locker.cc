@@ -42,8 +42,8 @@ void CheckpointManager::on_put(NodeId from, wire::CheckpointPut put) {
   room->dropped_keys.empty() ? write_on(writing) : drop_versions(*room, writing);
 }
 
-// The space may be written only after the update has committed (R2). The capture then starts over, because a
-// `checkpoint restore` may have claimed that space first.
+// The space may be written only after the update has committed (CP2). The capture then starts over, because
+// a `checkpoint restore` may have claimed that space first.
 void CheckpointManager::drop_versions(const Room& room, std::shared_ptr<Writing> writing) {
   Edit edit;
   for (const auto& key : room.dropped_keys) edit.require_key(key).remove(key);

@@ -5,9 +5,9 @@
 // it a version. A version is therefore always complete, and a lost capture is sent again.
 //
 // Invariants:
-//   R1  A resource starts only on its newest version, possibly with the unstored changes that it left on this
-//       node.
-//   R2  The space of a version on the LUN is not overwritten while the database refers to it.
+//   CP1  A resource starts only on its newest version, possibly with the unstored changes that it left on
+//        this node.
+//   CP2  The space of a version on the LUN is not overwritten while the database refers to it.
 #pragma once
 
 #include <functional>

@@ -53,9 +53,9 @@ void Maintenance::look_at_own(Instant now) {
 // A duration of 0 leaves maintenance.
 void Maintenance::change_own(uint64_t seconds, Instant now) {
   const Duration length = length_of(seconds);
-  const Instant until = now + length;  // R1
+  const Instant until = now + length;  // MNT1
   if (until < lease_enforcement_.prolonged_until()) lease_enforcement_.prolong(until);
-  if (!lease_enforcement_.confirmed()) return;  // R2
+  if (!lease_enforcement_.confirmed()) return;  // MNT2
   const Tree& tree = host_.database();
   const std::string own = node_path(host_.self()), name = "node '" + node_name(tree, host_.self()) + "'";
   Edit edit;
@@ -91,7 +91,7 @@ void Maintenance::look_at_other(const NodeRecord& node, Instant now) {
     if (!member) over_at = over_at + failover::time_to_suspend(host_.database(), node.id);
     if (now < over_at) {
       look_at_ = std::min(look_at_, over_at);
-    } else if (may_propose && !member) {  // R2. A member removes the update itself.
+    } else if (may_propose && !member) {  // MNT2. A member removes the update itself.
       Edit edit;
       end_maintenance(host_.database(), node.id, &edit);
       return propose(edit, fmt::format("node '{}' has not come back within its maintenance", node.name));

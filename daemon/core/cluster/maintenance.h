@@ -2,10 +2,10 @@
 // docs/internals/protocols/maintenance.md.
 //
 // Invariants:
-//   R1  Only a node's own committed update prolongs its lease, counted from before the proposal. Other nodes
-//       count from when they learn of it.
-//   R2  The update is removed only after the prolongation has ended: by the node when all its monitors know,
-//       or by the locker when the time has passed on any clock.
+//   MNT1  Only a node's own committed update prolongs its lease, counted from before the proposal. Other
+//         nodes count from when they learn of it.
+//   MNT2  The update is removed only after the prolongation has ended: by the node when all its monitors
+//         know, or by the locker when the time has passed on any clock.
 #pragma once
 
 #include <map>

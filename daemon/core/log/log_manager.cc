@@ -313,7 +313,7 @@ Task<void> LogManager::write_job(uint64_t life) {
     if (status)
       cursor_ = record.next;
     else
-      ready_ = false;  // R2
+      ready_ = false;  // LOG2
     for (auto& done : callbacks) done(status);
     if (!status && life == life_) {
       auto rest = std::move(waiting_);
@@ -342,7 +342,7 @@ void LogManager::checkpoint(disk::Checkpoint checkpoint, std::function<void(cons
 
 Task<void> LogManager::checkpoint_job(disk::Checkpoint checkpoint, std::string bytes, uint64_t life,
                                       std::function<void(const Status&)> done) {
-  const int slot = 1 - newest_slot_;  // R3
+  const int slot = 1 - newest_slot_;  // LOG3
   Status status;
   if (bytes.size() > checkpoint_slot_)
     status = fail(ErrorCode::full, "the database does not fit into a checkpoint slot", 0,

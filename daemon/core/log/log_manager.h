@@ -2,10 +2,10 @@
 // during a write share the next write.
 //
 // Invariants:
-//   R1  A record is written only at the cursor that recover() or the previous durable record left.
-//   R2  After a failed write, nothing is appended until recover() has read the log again.
-//   R3  A checkpoint goes to the older slot, and the log space before it is reused only when it is durable.
-//   R4  Nothing is written while may_write() is false.
+//   LOG1  A record is written only at the cursor that recover() or the previous durable record left.
+//   LOG2  After a failed write, nothing is appended until recover() has read the log again.
+//   LOG3  A checkpoint goes to the older slot, and the log space before it is reused only when it is durable.
+//   LOG4  Nothing is written while may_write() is false.
 #pragma once
 
 #include <array>

@@ -192,7 +192,7 @@ void Membership::heartbeat_as_member(NodeId from, const wire::Heartbeat& hb, Ins
   const PeerInfo& peer = peers_[from];
   if (hb.has_won() && hb.won().epoch() > view_.epoch.value) {
     View won = View::from(hb.won());
-    if (!won.contains(self_, incarnation_)) {  // R4
+    if (!won.contains(self_, incarnation_)) {  // MEM4
       must_leave(
           fmt::format("this node was removed from the cluster: the other nodes continued without it ({})",
                       won.text()),
@@ -249,7 +249,7 @@ void Membership::on_starved(Duration late, Instant now) {
   if (late < starved_after(timing_)) return;
   // The delay counts from the deadline, so the other nodes have waited even longer.
   stood_still_ = stood_still_ || late >= timing_.heartbeat_timeout / 2;
-  // R5: heartbeats may still be in the socket, so accuse no node for two more intervals.
+  // MEM5: heartbeats may still be in the socket, so accuse no node for two more intervals.
   events_.trace(
       fmt::format("holdfastd ran {} ms late, and waits for queued heartbeats before it suspects other nodes. "
                   "If this repeats, check the CPU and memory load of this node",
@@ -400,7 +400,7 @@ void Membership::echo(NodeId to, wire::Heartbeat& hb) {
   auto it = peers_.find(to);
   const bool echoes = phase_ == Phase::member && it != peers_.end() &&
                       view_.contains(to, it->second.incarnation) &&
-                      it->second.heartbeat_epoch == view_.epoch.value;  // R3
+                      it->second.heartbeat_epoch == view_.epoch.value;  // MEM3
   hb.set_echo_ns(echoes ? it->second.sent_at_ns : 0);
   hb.set_echo_incarnation(echoes ? it->second.incarnation.value : 0);
   if (echoes) it->second.echoed_receipt = it->second.received_at;
@@ -420,7 +420,7 @@ void Membership::broadcast(Instant now) {
 }
 
 void Membership::install(const View& view, Instant now) {
-  HOLDFAST_ASSERT(view.epoch > view_.epoch);  // R1
+  HOLDFAST_ASSERT(view.epoch > view_.epoch);  // MEM1
   View previous = view_;
   NodeSet removed;
   for (const auto& [id, incarnation] : previous.members)
@@ -664,7 +664,7 @@ void Membership::check_invariants() const {
     HOLDFAST_ASSERT(highest_promise_ >= view_.epoch.value);
   }
   HOLDFAST_ASSERT(phase_ != Phase::regroup || regroup_);
-  if (regroup_ && regroup_->accepted) HOLDFAST_ASSERT(regroup_->accepted <= highest_promise_);  // R2
+  if (regroup_ && regroup_->accepted) HOLDFAST_ASSERT(regroup_->accepted <= highest_promise_);  // MEM2
 }
 
 NodeSet Membership::silent_members(Instant now) const {

@@ -3,11 +3,11 @@
 // reordering need no special handling.
 //
 // Invariants:
-//   R1  The installed epoch never decreases, and a view is installed only after it has won the quorum.
-//   R2  A node accepts at most one nomination per epoch, and none below an accepted one.
-//   R3  A member echoes no heartbeats during a regroup, so the lease of a removed node expires.
-//   R4  A member leaves when it hears of a newer epoch that excludes it.
-//   R5  A starved node listens before it accuses another node.
+//   MEM1  The installed epoch never decreases, and a view is installed only after it has won the quorum.
+//   MEM2  A node accepts at most one nomination per epoch, and none below an accepted one.
+//   MEM3  A member echoes no heartbeats during a regroup, so the lease of a removed node expires.
+//   MEM4  A member leaves when it hears of a newer epoch that excludes it.
+//   MEM5  A starved node listens before it accuses another node.
 #pragma once
 
 #include <array>
@@ -85,7 +85,7 @@ struct PeerInfo {
   Duration ahead;                     // Its clock minus ours, from the same heartbeat.
   std::optional<Duration> was_ahead;  // The offset when our membership was last certain.
   uint64_t heartbeat_epoch = 0;
-  Instant echoed_receipt;  // The arrival of its newest heartbeat that we echoed (R3).
+  Instant echoed_receipt;  // The arrival of its newest heartbeat that we echoed (MEM3).
   bool reaches_lun = false;
   bool going = false;
   bool resources_ended = false;
@@ -128,7 +128,7 @@ class Membership {
   void on_arbitrated(const ArbitrationResult& result, Instant now);
   void on_time(Instant now);
   Instant next_deadline() const;
-  // The core ran late by `late` (it was starved): R5.
+  // The core ran late by `late` (it was starved): MEM5.
   void on_starved(Duration late, Instant now);
 
   // Members that did not acknowledge an update in time.
@@ -314,7 +314,7 @@ class Membership {
   Instant leave_at_;       // When to leave after being pruned or defeated.
   std::string leave_reason_;
   uint64_t lost_epoch_ = 0;
-  uint64_t highest_promise_ = 0;  // R2, across all regroups of this incarnation.
+  uint64_t highest_promise_ = 0;  // MEM2, across all regroups of this incarnation.
   bool resources_ended_ = false;  // Valid while leaving.
   enum class Recovered : uint8_t { never, before, yes } recovered_ = Recovered::never;
   bool stood_still_ = false;

@@ -300,7 +300,7 @@ void Membership::accept(const wire::Nomination& n, Instant now) {
   if (n.base_epoch() != regroup_->base || promised || !view.contains(self_, incarnation_)) return;
   const Row& own = own_row();
   if (!own.settled || !own.heard.contains_all(view.set())) return;
-  highest_promise_ = view.epoch.value;  // R2
+  highest_promise_ = view.epoch.value;  // MEM2
   regroup_->accepted = view.epoch.value;
   Row& row = own_row();
   row.promises.push_back({view.epoch, view.owner});

@@ -201,7 +201,7 @@ Task<void> QuorumManager::disk_heartbeat_job() {
   job_waiting_ = false;
   if (!holding_ || arbitrating_ || has_witnesses()) co_return;
   if (!session_.keyed()) {
-    // R3: a new session may only read. Once the LUN answers, a view change re-keys.
+    // Q3: a new session may only read. Once the LUN answers, a view change re-keys.
     degrade(lane_.last_error.empty() ? "the session to the quorum LUN broke" : lane_.last_error);
     bool open = co_await lane_.ensure_open(config_.open_deadline);
     if (!open) co_return;

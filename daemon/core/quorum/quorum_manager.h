@@ -2,11 +2,11 @@
 // Write Exclusive), whose key encodes the epoch. See docs/internals/protocols/quorum.md.
 //
 // Invariants:
-//   R1  A preempt replaces a nominated key, or a key older than the superblock, never the key of a
+//   Q1  A preempt replaces a nominated key, or a key older than the superblock, never the key of a
 //       competitor.
-//   R2  A win is reported only after the reservation and the durable superblock have been read back.
-//   R3  The owner writes only through the session that registered the key of the current epoch.
-//   R4  A LUN that does not answer is never a conflict.
+//   Q2  A win is reported only after the reservation and the durable superblock have been read back.
+//   Q3  The owner writes only through the session that registered the key of the current epoch.
+//   Q4  A LUN that does not answer is never a conflict.
 //
 // Once the quorum has a witness set, QuorumManager passes its work on to Majority.
 #pragma once
@@ -88,7 +88,7 @@ class QuorumManager {
   bool has_witnesses() const { return pool_.is_active(); }
   WitnessPool& witnesses() { return pool_; }
   const WitnessPool& witnesses() const { return pool_; }
-  // Log I/O failed with an unknown outcome: the session must not be used for writing any more (R3).
+  // Log I/O failed with an unknown outcome: the session must not be used for writing any more (Q3).
   void on_io_failed(const std::string& reason);
 
   void on_time(Instant now);
@@ -103,7 +103,7 @@ class QuorumManager {
   uint64_t created_ms() const;
   bool holding() const { return holding_; }
   bool degraded() const { return has_witnesses() ? holding_ && !majority_.has_votes() : degraded_; }
-  // R3: true only on the session that took the reservation. A lost arbitration may have opened another
+  // Q3: true only on the session that took the reservation. A lost arbitration may have opened another
   // session, or removed the key.
   bool may_write() const { return holding_ && !degraded() && (has_witnesses() || session_.keyed()); }
   // The LUN answers again after the session or the reservation was lost: a view change must re-key.

@@ -49,7 +49,7 @@ auto QuorumManager::Round::check_superblock() -> Task<Outcome> {
   co_return check_for_winner();
 }
 
-// Step 2: the present holder of the reservation decides how this node takes it (R1).
+// Step 2: the present holder of the reservation decides how this node takes it (Q1).
 auto QuorumManager::Round::take_reservation() -> Task<Outcome> {
   const auto read = co_await session_.simple(LunOp::Kind::read_reservation);
   if (!read.ok()) co_return Outcome::retry;
@@ -102,7 +102,7 @@ auto QuorumManager::Round::write_view() -> Task<Outcome> {
   co_return disk_heartbeat.ok() ? Outcome::passed : Outcome::retry;
 }
 
-// Step 5: the superblock and the reservation both name this node (R2).
+// Step 5: the superblock and the reservation both name this node (Q2).
 auto QuorumManager::Round::confirm() -> Task<Outcome> {
   head_ = {};
   const auto read = co_await quorum_.read_head(&head_, &disk_heartbeat_);

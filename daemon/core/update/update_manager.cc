@@ -435,10 +435,10 @@ Instant UpdateManager::next_deadline() const {
 
 void UpdateManager::check_invariants() const {
   uint64_t expected = committed_.value;
-  for (const auto& u : pending_) HOLDFAST_ASSERT(u.sequence() == ++expected);  // R1
+  for (const auto& u : pending_) HOLDFAST_ASSERT(u.sequence() == ++expected);  // U1
   HOLDFAST_ASSERT(expected == received_);
   HOLDFAST_ASSERT(!is_owner() || !ready_ || paused_ || received_ == sent_ || sent_ > committed_.value ||
-                  busy_at_);  // R5
+                  busy_at_);  // U5
   // Checking the whole tree is slow, so do it once per update.
   if (checked_ == committed_) return;
   checked_ = committed_;

@@ -6,11 +6,11 @@
 // step, so heartbeats continue.
 //
 // Invariants:
-//   R1  Pending updates are contiguous: committed+1 .. received.
-//   R2  An update has no external effect, including its answer, before its commit.
-//   R3  No sequence number is assigned before the view has recovered.
-//   R4  A transaction is validated against all earlier ordered updates, so applying it cannot fail.
-//   R5  Each uncommitted update is in the current round or the next round.
+//   U1  Pending updates are contiguous: committed+1 .. received.
+//   U2  An update has no external effect, including its answer, before its commit.
+//   U3  No sequence number is assigned before the view has recovered.
+//   U4  A transaction is validated against all earlier ordered updates, so applying it cannot fail.
+//   U5  Each uncommitted update is in the current round or the next round.
 #pragma once
 
 #include <deque>
@@ -177,7 +177,7 @@ class UpdateManager final : public LogSource {
   mutable Sequence checked_;  // by check_invariants()
   Sequence committed_;
   uint64_t committed_epoch_ = 0;      // epoch in which the newest committed update was ordered
-  std::deque<wire::Update> pending_;  // R1
+  std::deque<wire::Update> pending_;  // U1
   uint64_t received_ = 0;             // newest of pending, or committed
 
   // Locker.

@@ -587,17 +587,17 @@ void Tree::check_invariants() const {
   size_t in_groups = 0;
   for (const auto& [path, key] : keys_) {
     if (const auto entry = indexed(path, key)) {
-      HOLDFAST_ASSERT(index_.contains(*entry));  // R3
+      HOLDFAST_ASSERT(index_.contains(*entry));  // T3
       ++in_groups;
     }
     const size_t slash = path.rfind('/');
     if (slash == std::string::npos) continue;
     const std::string_view parent = std::string_view(path).substr(0, slash);
     if (parent == found) continue;
-    HOLDFAST_ASSERT(keys_.count(parent));  // R1
+    HOLDFAST_ASSERT(keys_.count(parent));  // T1
     found = parent;
   }
-  HOLDFAST_ASSERT(in_groups == index_.size());  // R3
+  HOLDFAST_ASSERT(in_groups == index_.size());  // T3
 }
 
 Value text_value(std::string text) {

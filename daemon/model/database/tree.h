@@ -5,10 +5,10 @@
 // same tree cannot fail. Not thread-safe: the core's thread owns the tree.
 //
 // Invariants:
-//   R1  Every key's parent exists.
-//   R2  changed_at of a key is the sequence of the last transaction that touched it or created or deleted a
+//   T1  Every key's parent exists.
+//   T2  changed_at of a key is the sequence of the last transaction that touched it or created or deleted a
 //       child; newest_below is the same of the key and everything below it.
-//   R3  The index has each resource that names a group, and nothing else.
+//   T3  The index has each resource that names a group, and nothing else.
 #pragma once
 
 #include <cstdint>
@@ -139,7 +139,7 @@ class Tree {
   size_t bytes() const { return cluster_bytes_ + application_bytes_; }
   size_t key_count() const { return keys_.size(); }
 
-  // Aborts when R1 or R3 does not hold.
+  // Aborts when T1 or T3 does not hold.
   void check_invariants() const;
 
  private:

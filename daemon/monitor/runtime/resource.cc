@@ -104,7 +104,7 @@ Resource::Work Resource::entry(int (*function)(void*, holdfast_answer*)) const {
   };
 }
 
-// R3, R4. False = refused, and reported so.
+// MON3, MON4. False = refused, and reported so.
 bool Resource::due(const Order& order, Instant now) {
   if (order.expires_boottime_ns() != 0 && now.ns > static_cast<int64_t>(order.expires_boottime_ns())) {
     int64_t late_ms = (now.ns - static_cast<int64_t>(order.expires_boottime_ns())) / 1'000'000;
@@ -370,7 +370,7 @@ const char* Resource::name_of(Step step) {
 }
 
 void Resource::call(Step step, Instant now, Work work) {
-  HOLDFAST_ASSERT(!call_);  // R1
+  HOLDFAST_ASSERT(!call_);  // MON1
   const uint64_t number = ++calls_;
   call_ = Call{step, number, now + pending_timeout_, {}};
   // Online and offline may take long as long as they report progress: PendingTimeout ends them first.
@@ -437,7 +437,7 @@ void Resource::finished(uint64_t number, Outcome outcome) {
 
 // Of an operation that was terminated.
 void Resource::finished_late(Step step, Instant now) {
-  // R2: what came up beside terminate, wholly or in part, is ended again.
+  // MON2: what came up beside terminate, wholly or in part, is ended again.
   if (step == Step::online || step == Step::review) {
     if (ending() != nullptr)
       ending()->again = true;

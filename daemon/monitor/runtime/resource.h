@@ -4,12 +4,12 @@
 // and `urgent_` (terminate, hold, release).
 //
 // Invariants:
-//   R1  At most one call is on the worker lane; orders wait for it.
-//   R2  After a terminate the resource counts as ended only when a call that ran beside it has returned, or
-//       was given up after a grace; after an online that ran beside it terminate is called once more.
-//   R3  An order that came too late, or from an older generation, changes nothing.
-//   R4  An unguarded resource is never taken online without a valid lease, and is held when the lease lapses,
-//       whatever it is doing then. So is what could not be ended.
+//   MON1  At most one call is on the worker lane; orders wait for it.
+//   MON2  After a terminate the resource counts as ended only when a call that ran beside it has returned, or
+//         was given up after a grace; after an online that ran beside it terminate is called once more.
+//   MON3  An order that came too late, or from an older generation, changes nothing.
+//   MON4  An unguarded resource is never taken online without a valid lease, and is held when the lease
+//         lapses, whatever it is doing then. So is what could not be ended.
 #pragma once
 
 #include <functional>
@@ -178,7 +178,7 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   const Ending* ending() const { return std::get_if<Ending>(&life_); }
   static const char* name_of(Step step);  // of the entry point
   static bool takes_long(Step step) { return step == Step::online || step == Step::offline; }
-  bool due(const Order& order, Instant now);  // R3, R4
+  bool due(const Order& order, Instant now);  // MON3, MON4
   void next(Instant now);
   void start(const Order& order, Instant now);
   void open(const Order& order, Instant now);

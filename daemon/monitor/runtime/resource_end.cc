@@ -126,7 +126,7 @@ void Resource::terminated(const Outcome& outcome, Instant now) {
   settle(now);
 }
 
-// R2.
+// MON2.
 void Resource::settle(Instant now) {
   if (ending() == nullptr || ending()->stage != Ending::Stage::returned) return;
   if (call_ && now < ending()->deadline) return;
@@ -250,7 +250,7 @@ void Resource::ask_for_reason(Instant now) {
   call(Step::event, now, entry(plugin_.table->is_alive));
 }
 
-// R4. What is being stopped can do harm until it has ended, and so can what did not end.
+// MON4. What is being stopped can do harm until it has ended, and so can what did not end.
 bool Resource::must_be_held(Instant now) const {
   if (!plugin_.unguarded()) return false;
   const bool lapsed = !around_.lease.valid(now);

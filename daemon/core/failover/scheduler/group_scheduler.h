@@ -1,8 +1,8 @@
 // Runs decide() on the locker, and proposes its decisions.
 //
 // Invariants:
-//   R1  Each group has at most one pending proposal, whose preconditions make a repetition harmless.
-//   R2  The owner changes only after it has released the group, or has left the view without rejoining.
+//   G1  Each group has at most one pending proposal, whose preconditions make a repetition harmless.
+//   G2  The owner changes only after it has released the group, or has left the view without rejoining.
 #pragma once
 
 #include <map>
@@ -45,7 +45,7 @@ class GroupScheduler {
 
   FailoverHost& host_;
   failover::DirtyGroups dirty_groups_;
-  std::set<std::string> busy_;                 // R1
+  std::set<std::string> busy_;                 // G1
   std::map<std::string, NodeId> uncommitted_;  // The destinations of pending proposals.
   std::map<NodeId, Instant> seen_since_;       // For this node, and for the members of earlier releases.
   std::map<NodeId, Instant> recovered_at_;     // The end of a drain or of poor connectivity.

@@ -55,9 +55,9 @@ void supervise_move(Subject& s, NodeId to, bool is_planned) {
 bool change_owner(Subject& s, NodeId to, const std::string& cause, const std::string& reason,
                   const std::string& question) {
   HOLDFAST_ASSERT(s.now.members.contains(to));
-  HOLDFAST_ASSERT(s.group.released() || !s.now.members.contains(s.group.owner));  // R2
+  HOLDFAST_ASSERT(s.group.released() || !s.now.members.contains(s.group.owner));  // G2
   s.edit.require_key(node_path(to));
-  s.rely_on(s.path, {group::Owner, group::Generation});  // R1
+  s.rely_on(s.path, {group::Owner, group::Generation});  // G1
   s.edit.set(s.path, group::Owner, to.value).set(s.path, group::Generation, s.group.generation + 1);
   // PreviousOwner always belongs to Generation - 1, because its key is the victim on the disks.
   if (const NodeId last = s.group.last_owner(); last.is_none())
@@ -82,7 +82,7 @@ bool change_owner(Subject& s, NodeId to, const std::string& cause, const std::st
 
 bool take_over(Subject& s, const Admission& admission, const std::string& reason) {
   const bool is_first = s.group.last_owner().is_none();
-  if (!s.group.owner.is_none()) s.rely_on(node_path(s.group.owner), {node::Joins});  // R2
+  if (!s.group.owner.is_none()) s.rely_on(node_path(s.group.owner), {node::Joins});  // G2
   if (!is_first && s.key.get(group::Priority) == 0) s.edit.set(s.path, group::PersistentState, uint64_t{0});
   supervise_move(s, admission.to, false);
   const char* cause = is_first ? owner_cause::planned : owner_cause::node;
@@ -91,7 +91,7 @@ bool take_over(Subject& s, const Admission& admission, const std::string& reason
 }
 
 bool finish_move(Subject& s, NodeId to, const std::string& reason) {
-  s.rely_on(s.path, {group::MoveTo, group::ReleasedGeneration});  // R2
+  s.rely_on(s.path, {group::MoveTo, group::ReleasedGeneration});  // G2
   const bool has_cause = s.key.get(group::OwnerCauseGeneration) == s.group.generation + 1;
   supervise_move(s, to, !has_cause || s.key.get(group::OwnerCause) == owner_cause::connectivity);
   if (!has_cause) s.set_owner_cause(owner_cause::planned);
@@ -185,7 +185,7 @@ bool continue_move(Subject& s) {
   if (!s.group.moving()) return cancel_move(s, "the group is already there");
   const Admission admission = s.admit(MoveKind::underway, {}, s.group.move_to);
   if (!admission) return cancel_move(s, admission.text);
-  if (!s.group.released()) return true;  // R2
+  if (!s.group.released()) return true;  // G2
   return finish_move(s, admission.to, s.key.text(group::MoveReason, "moved by an administrator"));
 }
 
