@@ -2,7 +2,7 @@
 /*
  * The device-mapper target "holdfast-gate": a shared disk as its owner sees it. Writes pass while
  * the grant is open, wait while it is held, and fail once it is closed. A write that has
- * passed cannot be recalled: see invariant W1 in docs/internals/protocols/reservations.md.
+ * passed cannot be recalled: see invariant D1 in docs/internals/protocols/reservations.md.
  *
  * Table: START LENGTH holdfast-gate DEVICE OFFSET TOKEN GENERATION
  * Messages: "close" ends this gate alone, for good; "drain MS" waits until nothing that passed is

@@ -1,4 +1,4 @@
-// Proves that this node has no pending write for a disk: invariant W1 of
+// Proves that this node has no pending write for a disk: invariant D1 of
 // docs/internals/protocols/reservations.md.
 #pragma once
 

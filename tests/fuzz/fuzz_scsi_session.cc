@@ -70,7 +70,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ScsiLun lun(attachment, std::make_unique<AnyTarget>(in));
   auto opened = lun.open(time_limit);
   if (!opened) {
-    HOLDFAST_ASSERT(!lun.is_open() && !opened.error().uncertain());  // S6
+    HOLDFAST_ASSERT(!lun.is_open() && !opened.error().uncertain());  // SES6
     HOLDFAST_ASSERT(opened.error().code != ErrorCode::internal);
     return 0;
   }

@@ -20,7 +20,7 @@ using Attempt = std::function<Status(Duration limit, bool* answered)>;
 Status take_patiently(const Attempt& attempt, Duration limit, const KeepWaiting& keep_waiting);
 
 // Calls `drain` until it reports that this node has no pending write for the disk, for at most 10 s. The node
-// must not register before this succeeds (invariant W1 of docs/internals/protocols/reservations.md).
+// must not register before this succeeds (invariant D1 of docs/internals/protocols/reservations.md).
 Status wait_for_earlier_writes(const std::string& disk, const std::function<Status()>& drain,
                                const KeepWaiting& keep_waiting);
 

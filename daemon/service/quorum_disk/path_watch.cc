@@ -19,7 +19,7 @@ constexpr auto glance_pace = std::chrono::seconds(1);
 constexpr int glances_per_look = 10;
 constexpr Duration look_limit = Duration::seconds(1);
 // Nexuses of their own, which disturb none of the service's (ISIDs: docs/internals/protocols/reservations.md,
-// S1).
+// SES1).
 constexpr uint32_t watch_isid = 0x5000;
 
 // Returns why the kernel cannot use the path, or an empty string.
