@@ -5,8 +5,8 @@
 //   S1   `cluster` has Id and Name; NextNode is above every node id ever given.
 //   S2   nodes/<id>: id 1..64, Name set and unique, fingerprint not revoked and not shared.
 //   S3   Names of groups, of resources, of nodes differ by more than the case of letters.
-//   S4   Owners, MoveTo, PreferredOwners, PossibleOwners name existing nodes, each once (PreviousOwner may be
-//        gone); a group's Dependencies name other groups.
+//   S4   The owners, MoveTo, PreferredOwners, PossibleOwners name existing nodes, each once (PreviousOwner
+//        may be gone); a group's Dependencies name other groups.
 //   S5   A resource's group exists, its type is set.
 //   S6   A resource's Dependencies, alternatives (a|b) included, name other resources of the same group, each
 //        once, without a circle.
