@@ -59,7 +59,7 @@ run_pytest() {
 part_style() {
   local check
   install_packages "${PACKAGES_LINT[@]}"
-  for check in layers format property_tests plugin_defaults part_groups scripts lint_scope javascript wording links; do
+  for check in layers format property_tests plugin_defaults part_groups rule_names scripts lint_scope javascript wording links; do
     /usr/bin/python3 "tests/tidy/$check.py"
   done
   /usr/bin/python3 tests/mutants/replacements.py

@@ -2,6 +2,7 @@
 import clang_tidy
 import javascript
 import pytest
+import rule_names
 import wording
 from lint_scope import EXEMPTIONS, exemption_problems, git
 
@@ -69,3 +70,13 @@ def test_the_exemption_list_follows_moves_and_never_grows(tmp_path):
     ("a.md", "Nobody reads `obstacles`.", False, 1)])
 def test_retired_wording(name, source, exempt, count):
     assert len(wording.problems(name, source, exempt)) == count
+
+
+@pytest.mark.parametrize("source, count", [
+    ("//   Q1  Another rule.", 1),
+    ("// - Q1 Another rule.", 1),
+    ("//   Q11  Another rule.", 0),
+    ("//   U1  A rule.\n//   U1  Another rule.", 1),
+    ("// Q1: A reference.\n// Q1 holds here.\nint a;  // Q1", 0)])
+def test_duplicate_rule_names(source, count):
+    assert len(rule_names.problems({"a.h": "//   Q1  A rule.", "b.h": source})) == count
