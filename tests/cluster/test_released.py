@@ -132,3 +132,33 @@ def test_nodes_of_a_release_are_upgraded_one_by_one(released):
                 never_twice(c, address)
         assert not any("Cannot decode" in node.log.read_text() for node in c.nodes)
         c.nodes[1].cli("cluster", "upgrade")
+
+
+@pytest.mark.long
+def test_the_way_back_ends_with_the_cluster_upgrade(released):
+    with Cluster(2, builds={1: released, 2: released}) as c:
+        n1, n2 = c.nodes
+        address = make_group(c, "web", 100)
+        before = n1.json("cluster", "export")
+        for turn, build in enumerate((BUILD, released, BUILD)):
+            for node in c.nodes:
+                c.upgrade(node, build)
+                online_on(c, "web", node)
+                node.cli("group", "move", "web", node.name)
+                assert c.group_online("web", node) == node.name
+                never_twice(c, address)
+            n1.cli("db", "set", "apps/turns", f"Turn{turn}=done")
+            if build == released:  # The old release must also form the cluster from the stored state.
+                for node in c.nodes:
+                    node.stop()
+                for node in c.nodes:
+                    node.start()
+                c.wait_members(c.nodes, 60)
+                assert n2.json("cluster", "export") == before
+                assert n2.cli("db", "get", "apps/turns", "Turn0").stdout.strip() == "done"
+        n1.cli("cluster", "upgrade")
+        n2.stop()
+        n2.build = released
+        n2.start()
+        wait_for("the release names the level", lambda: "level" in n2.status()["phase_reason"], 30)
+        assert n1.is_member() and not n2.is_member()
