@@ -376,7 +376,8 @@ class Cluster:
         run("ip", "netns", "exec", self.switch, "sysctl", "-qw", "net.bridge.bridge-nf-call-iptables=0",
             "net.bridge.bridge-nf-call-ip6tables=0", "net.bridge.bridge-nf-call-arptables=0", check=False)
         for i, net in enumerate(NETS):
-            ip_in(self.switch, "link", "add", f"br-{net}", "type", "bridge")
+            # Without its own MAC address, a bridge can take that of a new port, which makes the ARP entries of the nodes stale.
+            ip_in(self.switch, "link", "add", f"br-{net}", "address", f"02:00:0a:63:{i + 1:02x}:fe", "type", "bridge")
             ip_in(self.switch, "link", "set", "dev", f"br-{net}", "up")
             ip_in(self.switch, "addr", "add", f"10.99.{i + 1}.254/24", "dev", f"br-{net}")
         if self.has_target:
@@ -484,6 +485,8 @@ class Cluster:
             for node in self.nodes:
                 if node.log.exists():
                     shutil.copy(node.log, keep / f"{node.name}.log")
+            for log in self.folder.glob("tgtd.log"):
+                shutil.copy(log, keep)
         shutil.rmtree(self.folder, ignore_errors=True)
         if keep:
             print(f"logs: {keep}")  # This comes last, because it fails if the terminal is gone.
