@@ -9,7 +9,7 @@
 //         was given up after a grace; after an online that ran beside it terminate is called once more.
 //   MON3  An order that came too late, or from an older generation, changes nothing.
 //   MON4  An unguarded resource is never taken online without a valid lease, and is held when the lease
-//         lapses, whatever it is doing then. So is what could not be ended.
+//         lapses, whatever it is doing then. So is a resource that failed to stop.
 #pragma once
 
 #include <functional>
