@@ -31,10 +31,12 @@ add_test(NAME simulation_fencing COMMAND holdfast-sim --fencing --seed 1 --count
 add_test(NAME simulation_mirror COMMAND holdfast-sim --mirror --seed 1 --count 100)
 add_test(NAME simulation_nvme COMMAND holdfast-sim --nvme --seed 1 --count 60)
 add_test(NAME simulation_witnesses COMMAND holdfast-sim --witnesses --seed 1 --count 60)
+# Two nodes without replicas take an NVMe witness while a write is in flight.
+add_test(NAME simulation_witnesses_unknown_level COMMAND holdfast-sim --witnesses --nodes 2 --seed 1141729 --count 1)
 add_test(NAME simulation_deterministic COMMAND holdfast-sim --seed 1 --count 20 --twice)
 add_test(NAME simulation_conforms COMMAND holdfast-sim --conforms --seed 1 --count 100)
 set_tests_properties(simulation_scenarios PROPERTIES LABELS unit TIMEOUT 300)
 if(CMAKE_CROSSCOMPILING)
   set_tests_properties(simulation_scenarios PROPERTIES TIMEOUT 3600)
 endif()
-set_tests_properties(simulation_histories simulation_network simulation_relations simulation_relations_cancelled_move simulation_fencing simulation_mirror simulation_nvme simulation_witnesses simulation_deterministic simulation_conforms PROPERTIES LABELS "unit;slow" TIMEOUT 900)
+set_tests_properties(simulation_histories simulation_network simulation_relations simulation_relations_cancelled_move simulation_fencing simulation_mirror simulation_nvme simulation_witnesses simulation_witnesses_unknown_level simulation_deterministic simulation_conforms PROPERTIES LABELS "unit;slow" TIMEOUT 900)

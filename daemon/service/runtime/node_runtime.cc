@@ -136,9 +136,11 @@ void NodeRuntime::execute(core::Output& o) {
   };
   if (o.gates) machine.set_gates(*o.gates);
   each(o.lun, [&](auto& op) {
+    // A witness set proves the functional level to a node whose replica is lost or outdated.
     op.may_mark =
         op.kind == core::LunOp::Kind::preempt &&
-        peers_->best_tree().get("cluster", core::cluster::FunctionalLevel) >= nvme::level_of_marked_quorum;
+        (core_->quorum().witnesses().is_active() ||
+         peers_->best_tree().get("cluster", core::cluster::FunctionalLevel) >= nvme::level_of_marked_quorum);
     machine.execute(op);
   });
   if (o.witnesses && alive()) supervisor_.on_witnesses_changed(*o.witnesses);
