@@ -10,8 +10,9 @@ std::string QuorumWatch::signature(int node, uint64_t incarnation) {
 
 std::string QuorumWatch::landed(const LogicalUnit::Write& write) {
   const std::string who = "node " + write.by.substr(0, write.by.find(' '));
+  const bool is_excused = excused_.erase(std::atoi(write.by.c_str())) != 0;
   if (write.offset_bytes >= core::disk_heartbeat_offset_bytes) {
-    if (write.by == owner_) return "";
+    if (write.by == owner_ || is_excused) return "";
     return "I2: " + who + " wrote at " + std::to_string(write.offset_bytes) + " of the quorum LUN, which " +
            (owner_.empty() ? "none" : "node " + owner_.substr(0, owner_.find(' '))) + " owns";
   }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 
 #include "simulation/logical_unit.h"
@@ -16,8 +17,11 @@ class QuorumWatch {
   std::string landed(const LogicalUnit::Write& write);
   // How a write is signed: by which life of which node.
   static std::string signature(int node, uint64_t incarnation);
+  // Accepts the next write of `node`, also if the node has lost the quorum.
+  void excuse_next_write(int node) { excused_.insert(node); }
 
  private:
+  std::set<int> excused_;
   uint64_t epoch_ = 1;
   uint64_t witness_id_ = 0, promised_ = 0;
   std::string owner_;  // signature; "" = nobody since the LUN was formatted

@@ -653,7 +653,10 @@ bool World::act_on_disk(const std::string& verb, std::istream& words) {
   } else if (verb == "restart-target") {  // TARGET kept|forgotten|stale [writes]: what is in flight survives
     std::string memory, writes;
     words >> memory >> writes;
-    if (memory != "kept") checker_.nobody_guards(t);
+    if (memory != "kept") {
+      checker_.nobody_guards(t);
+      excuse_checked_writes(*t);
+    }
     t->restart(memory == "kept"    ? Target::Memory::kept
                : memory == "stale" ? Target::Memory::stale
                                    : Target::Memory::forgotten,

@@ -141,6 +141,7 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   static void restore_snapshot(Quorum& quorum);
   // world_witnesses.cc
   void make_witnesses();
+  void excuse_checked_writes(const Target& restarted);
   Quorum* quorum_named(const std::string& device);
   bool is_quorum(const Target& target) const;
   bool act_on_witnesses(const std::string& line);

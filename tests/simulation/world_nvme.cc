@@ -50,4 +50,14 @@ void World::confirm_stuck_disks() {
               (config_.kind.nvme == TargetKind::Nvme::fixed_host_ids && is_awaited(quorum)));
 }
 
+// A node may be paused between its check of the reservation and its write. With a fixed host id, nothing stops
+// that write after the target has lost its reservations. See "Limits" in docs/internals/protocols/nvme.md.
+void World::excuse_checked_writes(const Target& restarted) {
+  if (restarted.lun.kind().nvme != TargetKind::Nvme::fixed_host_ids) return;
+  for (Quorum* quorum : quorums_)
+    for (int node = 1; node <= nodes(); ++node)
+      if (quorum->target.get() == &restarted && (machine(node).paused() || service(node).stopped()))
+        quorum->watch.excuse_next_write(node);
+}
+
 }  // namespace holdfast::sim
