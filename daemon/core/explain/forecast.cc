@@ -113,9 +113,11 @@ class ImaginedCluster {
            !failover::enforced_classmate(tree_, group, has_started).empty()))
         continue;
       if (cause.empty() && failover::should_run(tree_, name)) started.insert(name);
+      const auto in_order = failover::wanted_resources(tree_, group);
+      const std::set<std::string> wanted(in_order.begin(), in_order.end());
       for (const auto& resource : resources) {
         const std::string key = resource_path(resource);
-        const uint64_t state = wanted_online(tree_, resource) && cause.empty() ? 2 : 3;
+        const uint64_t state = wanted.contains(resource) && cause.empty() ? 2 : 3;
         if (tree_.get(key, resource::StateGeneration) != group.generation ||
             tree_.get(key, resource::State) != state)
           edit.set(key, resource::State, state).set(key, resource::StateGeneration, group.generation);
