@@ -20,9 +20,9 @@ Status Planner::cluster_set() {
       changed.get("cluster", cluster::FenceOptions) == tree_.get("cluster", cluster::FenceOptions);
   for (const auto& node : all_nodes(tree_)) {
     if (changes_secret_wiring(tree_, changed, node.name)) edit_.unset(node.key, node::FenceTrustedFor);
-    if (tree_.get(node.key, node::FenceTestProblem) == fence_device_is_disproved &&
+    if (tree_.get(node.key, node::FenceDisproved) &&
         (repeats_options || changes_wiring(tree_, changed, node.name)))
-      edit_.unset(node.key, node::FenceTestProblem);
+      edit_.unset(node.key, node::FenceDisproved).unset(node.key, node::FenceTestProblem);
   }
   // This applies even to an unchanged value, because this node's database may be behind.
   const bool timed =

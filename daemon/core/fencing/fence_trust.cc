@@ -19,7 +19,7 @@ std::optional<FenceTrust::Subject> FenceTrust::find_subject() const {
     if (node > host_.self() && next < host_.self()) next = node;
   const auto can_test = [&](NodeId node) {
     return fence_device_of(tree, node) && fence_state_of(tree, node) != fence_state::requested &&
-           tree.get(node_path(node), node::FenceTestProblem) != fence_device_is_disproved;
+           !tree.get(node_path(node), node::FenceDisproved);
   };
   for (const NodeId node : suspects_& others)
     if (can_test(node)) next = node;
@@ -80,7 +80,7 @@ void FenceTrust::record(Instant now) {
                                              : before;
   const std::string problem = power == Power::on ? ""
                               : power == Power::off
-                                  ? fence_device_reports_off
+                                  ? "reports that the power is off while the node is running"
                                   : fmt::format("cannot be tested from '{}': the fence agent {}",
                                                 node_name(tree, host_.self()), test_->result.failure);
   if (trusted == before && problem == tree.get(key, node::FenceTestProblem)) {

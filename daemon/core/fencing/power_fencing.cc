@@ -261,7 +261,10 @@ void PowerFencing::record_result(Instant now) {
     edit.set(key, node::FenceState, std::string(state)).set(key, node::FenceProblem, cause);
     if (run_->is_contradicted && needs_fence_trust(tree))  // F8
       edit.unset(key, node::FenceTrustedFor)
-          .set(key, node::FenceTestProblem, std::string(fence_device_is_disproved));
+          .set(key, node::FenceDisproved, true)
+          .set(key, node::FenceTestProblem,
+               std::string("has confirmed a power-off while the node kept running, and is not used until you "
+                           "set FenceOptions again"));
   }
   propose(
       edit, fmt::format("{} node '{}': {}", is_off ? "fenced" : "cannot fence", name, cause), now,

@@ -37,11 +37,6 @@ std::vector<std::string> fence_wiring(const FenceDevice& device);
 bool changes_secret_wiring(const Tree& before, const Tree& after, const std::string& node);
 bool changes_wiring(const Tree& before, const Tree& after, const std::string& node);
 bool needs_fence_trust(const Tree& tree);
-// Values of FenceTestProblem. The first stays until an administrator sets the wiring.
-inline constexpr const char* fence_device_is_disproved =
-    "has confirmed a power-off while the node kept running, and is not used until you set FenceOptions again";
-inline constexpr const char* fence_device_reports_off =
-    "reports that the power is off while the node is running";
 // Like fence_device_of(), but fails with `permission` unless the device is trusted.
 Result<FenceDevice> trusted_fence_device(const Tree& tree, NodeId node);
 

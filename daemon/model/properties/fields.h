@@ -75,6 +75,7 @@ inline constexpr FlagField FencedAsMember{"FencedAsMember"};
 // See core/fencing/fence_trust.h.
 inline constexpr ListField FenceTrustedFor{"FenceTrustedFor"};
 inline constexpr TextField FenceTestProblem{"FenceTestProblem"};
+inline constexpr FlagField FenceDisproved{"FenceDisproved"};
 }  // namespace node
 
 namespace revoked {

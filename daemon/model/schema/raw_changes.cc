@@ -59,6 +59,7 @@ bool is_node_state(std::string_view name) {
                           FencedAsMember,
                           FenceTrustedFor,
                           FenceTestProblem,
+                          FenceDisproved,
                           ResetJoins,
                           Fingerprint,
                           FormerFingerprints,
