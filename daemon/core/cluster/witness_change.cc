@@ -251,9 +251,10 @@ Task<Status> WitnessChange::prepare(const Devices& wanted, uint64_t view) {
 
 Task<Status> WitnessChange::inspect(std::string device, const disk::Superblock& own) {
   Status opened = co_await device_.open(device);
-  // The witness on a node starts to listen only when that node learns of the change.
+  // The witness on a node starts to listen only when that node learns of the change. A busy witness gets a
+  // longer timeout at the second attempt.
   const Instant until = parts_.successor.now() + forming_timeout;
-  while (!opened && !node_of_witness(device).empty() && parts_.successor.now() < until) {
+  while (!opened && is_file_witness(device) && parts_.successor.now() < until) {
     co_await parts_.successor.sleep(witness_check_interval);
     opened = co_await device_.open(device);
   }
