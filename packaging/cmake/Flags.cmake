@@ -6,6 +6,8 @@ target_compile_options(holdfast_flags INTERFACE -Wall -Wextra -fno-strict-aliasi
   $<$<COMPILE_LANGUAGE:CXX>:-Wno-missing-field-initializers>
   # gcc 12 sees ghosts in std::string operator+ (its bug 105651); clang, which builds the fuzzers, looks for the same errors.
   "$<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-array-bounds;-Wno-restrict;-Wno-stringop-overflow;-Wno-stringop-overread>")
+# With -fPIC, GCC otherwise inlines no exported function, because another library could replace it.
+target_compile_options(holdfast_flags INTERFACE -fno-semantic-interposition)
 if(CMAKE_UNITY_BUILD)
   # GCC takes the included sources for headers, and would warn about each member of a file-local type.
   target_compile_options(holdfast_flags INTERFACE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-subobject-linkage>)
