@@ -1,5 +1,6 @@
 """The guards and repairs of a witness set, with broken paths and damaged or moved witnesses."""
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from hfcluster import ip_in, wait_for
@@ -180,3 +181,13 @@ def test_an_unreachable_witness_is_not_repaired_and_a_needed_witness_is_not_dest
     n2.stop()
     c.wait_members([n1])
     assert "needs the witness" in local(n2, "cluster", "destroy", check=False).stderr
+
+
+def test_an_outside_witness_that_misses_the_first_timeout_is_added():
+    with WitnessCluster(2, outside=1) as c, ThreadPoolExecutor() as pool:
+        outside = c.outside[0]
+        outside.freeze()
+        added = pool.submit(set_witnesses, c.nodes[0], outside.device, "node:n1", "node:n2")
+        wait_for("the quorum owner gives up a connection", lambda: outside.host.exec("ss", "-Htn", "state", "close-wait").stdout)
+        outside.thaw()
+        added.result()
