@@ -60,7 +60,7 @@ const char* to_string(RegroupCause cause) {
                                           "node-going",   "join",
                                           "quorum-rekey", "quorum-unreachable-at-owner",
                                           "quorum-move",  "update-timeout",
-                                          "nominee-lost", "configuration"};
+                                          "unused",       "configuration"};
   static_assert(std::size(names) == static_cast<size_t>(RegroupCause::configuration) + 1);
   const auto number = static_cast<size_t>(cause);
   return number < std::size(names) ? names[number] : "unknown cause from a newer release";

@@ -49,8 +49,7 @@ enum class RegroupCause : uint8_t {
   quorum_unreachable_at_owner,
   quorum_move,
   update_timeout,
-  nominee_lost,
-  configuration
+  configuration = 11  // Heartbeats carry these numbers. 10 is unused.
 };
 const char* to_string(RegroupCause cause);
 
