@@ -375,10 +375,6 @@ Status Transport::set_authorities(std::string authority_pem) {
   return {};
 }
 
-void Transport::set_enrollment(EnrollHandler handler) {
-  set_enrollment_async(
-      [handler = std::move(handler)](const pki::EnrollAsk& ask, EnrollDone reply) { reply(handler(ask)); });
-}
 void Transport::set_enrollment_async(AsyncEnrollHandler handler) {
   impl_->context_->enrollment = std::move(handler);
 }
@@ -418,11 +414,6 @@ bool Transport::connected(NodeId peer) const {
 uint32_t Transport::version(NodeId peer) const {
   auto link = impl_->find(peer);
   return link && link->active() ? link->active()->version : 0;
-}
-
-int Transport::session_network(NodeId peer) const {
-  auto link = impl_->find(peer);
-  return link && link->active() ? link->active()->network() : -1;
 }
 
 std::map<std::string, uint64_t> Transport::counters() const {

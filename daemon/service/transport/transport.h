@@ -101,9 +101,7 @@ class TransportEvents {
   virtual void on_network_state(int network, bool carrier_up) = 0;
 };
 
-using EnrollHandler = std::function<Result<pki::EnrollAnswer>(const pki::EnrollAsk&)>;
-// Like EnrollHandler, for an answer that first has to be committed: call `reply` once, later, on the same
-// thread.
+// The handler calls `reply` once, on the same thread. It may first wait for a commit.
 using EnrollDone = std::function<void(Result<pki::EnrollAnswer>)>;
 using AsyncEnrollHandler = std::function<void(const pki::EnrollAsk&, EnrollDone reply)>;
 
@@ -136,7 +134,6 @@ class Transport {
   Status set_certificate(std::string certificate_pem, std::string private_key_pem);
   // The same with the authorities that it believes. One of them has signed its own.
   Status set_authorities(std::string authority_pem);
-  void set_enrollment(EnrollHandler handler);
   void set_enrollment_async(AsyncEnrollHandler handler);
   // Without it such callers are turned away.
   void set_api(ApiHandler handler);
@@ -159,8 +156,6 @@ class Transport {
   bool connected(NodeId peer) const;
   // Version agreed with the peer; 0 when not connected.
   uint32_t version(NodeId peer) const;
-  // Number of the network that the peer's session uses; -1 when not connected.
-  int session_network(NodeId peer) const;
   std::map<std::string, uint64_t> counters() const;
 
  private:

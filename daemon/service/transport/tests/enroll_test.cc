@@ -12,15 +12,8 @@ namespace {
 struct Enrolling : Cluster {
   Enrolling() : server(add(1)) {
     start(server);
-    server.transport->set_enrollment([this](const pki::EnrollAsk& ask) -> Result<pki::EnrollAnswer> {
-      asks.push_back(ask);
-      if (pki::hash_secret(ask.secret) != pki::hash_secret(secret))
-        return fail(ErrorCode::permission, "the token was used before, or is not one of this cluster");
-      auto certificate = pki::sign_csr(authority, ask.csr_pem, ask.node_name, ask.node, id, 30);
-      if (!certificate) return fail(certificate.error());
-      return pki::EnrollAnswer{*certificate, authority.certificate_pem, "name = \"" + ask.node_name + "\"\n",
-                               box_key};
-    });
+    server.transport->set_enrollment_async(
+        [this](const pki::EnrollAsk& ask, EnrollDone reply) { reply(answer_request(ask)); });
     token.addresses = {"127.0.0.1:" + std::to_string(server.config.networks[0].port)};
     token.authority_fingerprint = pki::fingerprint(authority.certificate_pem);
     token.node_name = "n2";
@@ -28,6 +21,15 @@ struct Enrolling : Cluster {
     token.secret = secret;
     token.cluster_id = id;
     key = *pki::make_private_key();
+  }
+  Result<pki::EnrollAnswer> answer_request(const pki::EnrollAsk& ask) {
+    asks.push_back(ask);
+    if (pki::hash_secret(ask.secret) != pki::hash_secret(secret))
+      return fail(ErrorCode::permission, "the token was used before, or is not one of this cluster");
+    auto certificate = pki::sign_csr(authority, ask.csr_pem, ask.node_name, ask.node, id, 30);
+    if (!certificate) return fail(certificate.error());
+    return pki::EnrollAnswer{*certificate, authority.certificate_pem, "name = \"" + ask.node_name + "\"\n",
+                             box_key};
   }
   // enroll() blocks, so it runs beside the loop.
   Result<pki::EnrollAnswer> enroll() {

@@ -78,17 +78,20 @@ TEST(Failover, ALargeMessageSurvivesCuts) {
 TEST(Failover, ADeadNetworkCostsLessThanASecond) {
   Relayed net({"127.0.0.1", "127.0.0.2"});
   ASSERT_SOON(net, net.both_connected());
-  int dead = net.a.transport->session_network(NodeId{2});
   net.feed(100);
   ASSERT_SOON(net, net.b.events.messages.size() == 100 && net.a.events.messages.size() == 100);
-  net.relays[static_cast<size_t>(dead)]->set_hole(true);
+  constexpr size_t payload_bytes = size_t{2} * 100 * 200;  // 100 messages in each direction
+  const size_t dead = net.relays[0]->forwarded_tcp_bytes() > payload_bytes ? 0 : 1;
+  const Relay& spare = *net.relays[1 - dead];
+  ASSERT_LT(spare.forwarded_tcp_bytes(), payload_bytes);
+  net.relays[dead]->set_hole(true);
   auto since = Clock::now();
   net.feed(200);
   ASSERT_SOON(net, net.b.events.messages.size() == 200 && net.a.events.messages.size() == 200);
   EXPECT_LT(Clock::now() - since, std::chrono::milliseconds(1000));
   net.expect_in_order(net.a.events, 200);
   net.expect_in_order(net.b.events, 200);
-  EXPECT_NE(net.a.transport->session_network(NodeId{2}), dead);
+  EXPECT_GT(spare.forwarded_tcp_bytes(), payload_bytes);
   EXPECT_EQ(net.a.events.disconnects, 0) << "the session moved, the peer was never without one";
 }
 

@@ -75,6 +75,7 @@ void Relay::forward(const std::shared_ptr<Pair>& pair, int direction) {
           pair->paused[direction] = true;
           return;  // these bytes are gone, as in a network that lost its route
         }
+        self->forwarded_tcp_bytes_ += size;
         asio::async_write(pair->side[1 - direction], asio::buffer(pair->bytes[direction], size),
                           [self, pair, direction](const asio::error_code& failed, size_t) {
                             if (failed) return pair->close();

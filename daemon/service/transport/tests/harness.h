@@ -82,6 +82,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
   }  // swallows everything, silently
   void set_udp_hole(bool hole) { udp_hole_ = hole; }
   int connections() const { return connections_; }
+  size_t forwarded_tcp_bytes() const { return forwarded_tcp_bytes_; }
   std::vector<std::string> seen_udp;  // newest last, some hundred
 
  private:
@@ -99,6 +100,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
   std::array<char, 65536> datagram_;
   bool hole_ = false, udp_hole_ = false, stopped_ = false;
   int connections_ = 0;
+  size_t forwarded_tcp_bytes_ = 0;
 };
 
 struct Node {
