@@ -2,12 +2,20 @@
 #include "iscsi/transports/block_queue.h"
 
 #include <fcntl.h>
+#include <liburing.h>
 #include <unistd.h>
 
 #include "iscsi/tests/conformance_fixture.h"
 
 namespace holdfast::scsi {
 namespace {
+
+bool has_io_uring() {
+  io_uring ring;
+  if (io_uring_queue_init(2, &ring, 0) != 0) return false;
+  io_uring_queue_exit(&ring);
+  return true;
+}
 
 TEST(BlockQueueTest, ReadsWhatIsThere) {
   char name[] = "/tmp/holdfast-queue-XXXXXX";
@@ -30,7 +38,7 @@ TEST(BlockQueueTest, ReadsWhatIsThere) {
     out[0] = 0;
     EXPECT_EQ(in, out);
     EXPECT_FAILS(ErrorCode::io, queue.read(4 << 20, &in[1], 4096, Deadline(soon)));  // beyond the end
-    RecordProperty("io_uring", queue.has_deadlines() ? "yes" : "no");
+    RecordProperty("io_uring", has_io_uring() ? "yes" : "no");
   }
   close(fd);
   close(made);
@@ -41,7 +49,7 @@ TEST(BlockQueueTest, SilentDeviceTimesOut) {
   ASSERT_EQ(pipe(ends), 0);  // nobody ever writes into it
   {
     BlockQueue queue(ends[0], "silent");
-    if (queue.has_deadlines()) {
+    if (has_io_uring()) {
       std::vector<uint8_t> in(4096);
       Instant start = now();
       Status got = queue.read(0, in.data(), in.size(), Deadline(Duration::milliseconds(100)));

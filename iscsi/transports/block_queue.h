@@ -28,9 +28,8 @@ class BlockQueue {
   BlockQueue& operator=(const BlockQueue&) = delete;
 
   // `size` at most transfer_bytes_max. After a timeout the queue is of no use any more.
+  // If io_uring is unavailable, the call ignores `deadline`.
   Status read(uint64_t offset_bytes, void* buffer, size_t size, const Deadline& deadline);
-  // False: io_uring is not to be had, and calls block for as long as the kernel likes.
-  bool has_deadlines() const { return ring_ != nullptr; }
 
  private:
   // Bytes moved, or -errno; timeout as an Error.

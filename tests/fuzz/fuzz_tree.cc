@@ -15,12 +15,12 @@ void sound(const Tree& tree) {
   Tree again;
   HOLDFAST_ASSERT(again.load(said));
   HOLDFAST_ASSERT(again.digest() == tree.digest() && again.bytes() == tree.bytes());
-  HOLDFAST_ASSERT(again.key_count() == tree.key_count());
+  HOLDFAST_ASSERT(again.subtree("") == tree.subtree(""));
   tree::Tree parsed;
   HOLDFAST_ASSERT(parsed.ParseFromString(said.SerializeAsString()));
   size_t children = 0;
   for (const auto& key : tree.subtree("")) children += tree.children(key).size();
-  HOLDFAST_ASSERT(children + tree.children("").size() == tree.key_count());
+  HOLDFAST_ASSERT(children + tree.children("").size() == tree.subtree("").size());
 }
 
 }  // namespace
@@ -31,7 +31,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   tree::Tree stored;
   if (!stored.ParseFromString(in.text())) return 0;
   if (auto loaded = tree.load(stored); !loaded) {
-    HOLDFAST_ASSERT(loaded.error().code == ErrorCode::corrupt && tree.key_count() == 0);
+    HOLDFAST_ASSERT(loaded.error().code == ErrorCode::corrupt && tree.subtree("").empty());
   } else {
     HOLDFAST_ASSERT(tree.bytes() <= stored.ByteSizeLong() * 256);  // a path makes all its parents
   }

@@ -137,7 +137,6 @@ class Tree {
   uint32_t digest() const;
   // Returns an upper bound on the serialized size of to_proto().
   size_t bytes() const { return cluster_bytes_ + application_bytes_; }
-  size_t key_count() const { return keys_.size(); }
 
   // Aborts when T1 or T3 does not hold.
   void check_invariants() const;

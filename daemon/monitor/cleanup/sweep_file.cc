@@ -83,10 +83,6 @@ Result<std::vector<LedgerEntry>> read_ledger(const std::string& path) {
   return out;
 }
 
-Status write_ledger(const std::string& path, const std::vector<LedgerEntry>& entries) {
-  return SweepFile(path)(entries, {});
-}
-
 Status SweepFile::operator()(const std::vector<LedgerEntry>& entries, LedgerChange change) {
   return change.entry != nullptr && patch(change) ? Status() : replace(entries);
 }

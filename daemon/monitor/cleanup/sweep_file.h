@@ -14,7 +14,6 @@ namespace holdfast::monitor {
 
 // Returns no entries if the file is missing or is from an earlier boot.
 Result<std::vector<LedgerEntry>> read_ledger(const std::string& path);
-Status write_ledger(const std::string& path, const std::vector<LedgerEntry>& entries);
 
 // Implements Ledger::Keep. A reader without the monitor's lock may see a partial write.
 class SweepFile {

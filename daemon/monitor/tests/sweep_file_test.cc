@@ -89,7 +89,7 @@ TEST_F(SweepFileTest, IsWholeWheneverItsWriterIsKilled) {
 }
 
 TEST_F(SweepFileTest, ForgetsBothOfAnEntryThatWasBeingReplaced) {
-  ASSERT_TRUE(write_ledger(path_, {{"r", "process", "a", "old", ""}, {"r", "process", "a", "new", ""}}));
+  ASSERT_TRUE(SweepFile(path_)({{"r", "process", "a", "old", ""}, {"r", "process", "a", "new", ""}}, {}));
   Ledger next(path_);
   ASSERT_TRUE(next.record({"r", "process", "b", "", ""}));
   next.forget("r", "process", "a");

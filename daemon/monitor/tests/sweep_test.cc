@@ -71,13 +71,13 @@ LedgerEntry command(const std::string& line) {
 TEST(Sweep, SaysInTheLedgerWhatIsLeft) {
   ScratchDir dir;
   const std::string ledger = dir.file("resources.json");
-  ASSERT_TRUE(write_ledger(ledger, {command("echo no >&2; exit 3"), command("exit 0")}));
+  ASSERT_TRUE(SweepFile(ledger)({command("echo no >&2; exit 3"), command("exit 0")}, {}));
   EXPECT_EQ(run_sweep(dir.path()), 20);
   auto left = read_ledger(ledger);
   ASSERT_TRUE(left && left->size() == 1);
   EXPECT_THAT((*left)[0].left, HasSubstr("status 3"));
   EXPECT_EQ(run_sweep(dir.path()), 20) << "it may be repeated";
-  ASSERT_TRUE(write_ledger(ledger, {command("exit 0")}));
+  ASSERT_TRUE(SweepFile(ledger)({command("exit 0")}, {}));
   EXPECT_EQ(run_sweep(dir.path()), 0);
 }
 

@@ -11,22 +11,17 @@ namespace {
 constexpr int locks = FS_IMMUTABLE_FL | FS_APPEND_FL;
 
 template <typename Change>
-int change(const std::string& path, Change&& wanted) {
+void change(const std::string& path, Change&& wanted) {
   // Neither a link nor a pipe has flags.
   const int fd = open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
   int flags = 0;
-  if (fd < 0) return 0;
+  if (fd < 0) return;
   if (ioctl(fd, FS_IOC_GETFLAGS, &flags) == 0)
     if (int next = wanted(flags); next != flags) ioctl(fd, FS_IOC_SETFLAGS, &next);
   close(fd);
-  return flags;
 }
 
 }  // namespace
-
-int flags_of_file(const std::string& path) {
-  return change(path, [](int now) { return now; });
-}
 
 void set_flags_of_file(const std::string& path, int flags) {
   change(path, [=](int now) { return now | flags; });

@@ -6,8 +6,6 @@
 
 namespace holdfast {
 
-// 0 where the file system has none.
-int flags_of_file(const std::string& path);
 void set_flags_of_file(const std::string& path, int flags);
 void unlock_file(const std::string& path);
 

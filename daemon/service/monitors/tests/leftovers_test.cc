@@ -28,9 +28,8 @@ class LeftoversTest : public ::testing::Test {
   void leave(const std::string& state_dir, const std::string& resource) {
     std::ofstream(stuck()) << "";
     files::create_directories(state_dir);
-    ASSERT_TRUE(monitor::write_ledger(
-        state_dir + "/resources.json",
-        {{resource, "command", "stop", "a/bin/sh\na-c\na! test -e " + stuck() + "\n", ""}}));
+    ASSERT_TRUE(monitor::SweepFile(state_dir + "/resources.json")(
+        {{resource, "command", "stop", "a/bin/sh\na-c\na! test -e " + stuck() + "\n", ""}}, {}));
   }
   std::string stuck() const { return folder_ + "/stuck"; }
   std::string root() const { return folder_ + "/monitors"; }

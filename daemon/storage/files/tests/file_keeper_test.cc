@@ -1,8 +1,10 @@
 #include "storage/files/file_keeper.h"
 
+#include <fcntl.h>
 #include <gtest/gtest.h>
 #include <linux/fs.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <sys/ptrace.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -26,6 +28,15 @@ namespace holdfast {
 namespace {
 
 namespace fs = std::filesystem;
+
+bool is_immutable(const fs::path& path) {
+  const int fd = open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+  if (fd < 0) return false;
+  int flags = 0;
+  const bool has_flags = ioctl(fd, FS_IOC_GETFLAGS, &flags) == 0;
+  close(fd);
+  return has_flags && (flags & FS_IMMUTABLE_FL) != 0;
+}
 
 void write(const fs::path& path, const std::string& text) {
   std::ofstream(path, std::ios::binary) << text;
@@ -98,7 +109,7 @@ TEST_F(Files, WhatNobodyMayChangeIsRestored) {
   // As `chattr +i` does it.
   set_flags_of_file(root / "single", FS_IMMUTABLE_FL);
   set_flags_of_file(root / "conf", FS_IMMUTABLE_FL);
-  if ((flags_of_file(root / "single") & FS_IMMUTABLE_FL) == 0) GTEST_SKIP() << "/tmp knows no such files";
+  if (!is_immutable(root / "single")) GTEST_SKIP() << "/tmp knows no such files";
   auto packed = pack_files(paths);
   ASSERT_TRUE(packed) << packed.error().text();
   const auto take_off = [&] {
@@ -113,8 +124,7 @@ TEST_F(Files, WhatNobodyMayChangeIsRestored) {
     auto restored = unpack_files(packed->data, paths, there);
     EXPECT_TRUE(restored) << restored.error().text();
     EXPECT_EQ(read(root / "single"), "alone");
-    for (const char* name : {"conf", "single"})
-      EXPECT_NE(flags_of_file(root / name) & FS_IMMUTABLE_FL, 0) << name;
+    for (const char* name : {"conf", "single"}) EXPECT_TRUE(is_immutable(root / name)) << name;
   }
   take_off();
 }
