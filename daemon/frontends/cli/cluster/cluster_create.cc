@@ -1,6 +1,5 @@
 // cluster create: everything is checked before anything is changed; a step that fails takes the earlier ones
 // back.
-#include <nlohmann/json.hpp>
 #include <ostream>
 
 #include "base/witness_name.h"
@@ -130,13 +129,7 @@ int cluster_create(Context& context, const CreateOptions& given) {
   if (auto built = build(context, o, *c, content, undo, &started); !built)
     return give_up(context, doing, built.error(), undo);
   if (context.json) {
-    print_json(context.out, Json{{"done", true},
-                                 {"cluster_name", c->cluster_name},
-                                 {"cluster_id", c->cluster_id},
-                                 {"node_name", c->node_name},
-                                 {"node_id", c->node.value},
-                                 {"config", o.dir + "/holdfast.toml"},
-                                 {"started", started == Started::yes}});
+    print_new_node_json(context, *c, o.dir, started);
     return exit_ok;
   }
   context.out << fmt::format("Created cluster '{}' with its first node '{}'.\n", c->cluster_name,

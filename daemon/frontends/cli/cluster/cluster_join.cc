@@ -1,7 +1,6 @@
 // cluster join: from a token to a member. The token works once, so everything that can be checked is checked
 // before it is shown to the cluster; after that, what the cluster gave is kept even when a later step fails.
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <ostream>
 
 #include "base/io/read_file.h"
@@ -143,13 +142,7 @@ int cluster_join(Context& context, const JoinOptions& o) {
   if (*started == Started::yes)
     if (auto member = wait_until_member(context, *c); !member) return refuse(member.error());
   if (context.json) {
-    print_json(context.out, Json{{"done", true},
-                                 {"cluster_name", c->cluster_name},
-                                 {"cluster_id", c->cluster_id},
-                                 {"node_name", c->node_name},
-                                 {"node_id", c->node.value},
-                                 {"config", o.dir + "/holdfast.toml"},
-                                 {"started", *started == Started::yes}});
+    print_new_node_json(context, *c, o.dir, *started);
     return exit_ok;
   }
   context.out << fmt::format(

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <nlohmann/json.hpp>
 #include <ostream>
 #include <set>
 
@@ -14,6 +15,7 @@
 #include "base/witness_name.h"
 #include "frontends/cli/cluster/witness_verbs.h"
 #include "frontends/cli/common/cli.h"
+#include "ops/session/output.h"
 #include "ops/session/service.h"
 #include "storage/files/file_seal.h"
 #include "witness/client/connection.h"
@@ -209,6 +211,17 @@ Status wait_until_member(const Context& context, const NodeConfig& config) {
       ErrorCode::timeout,
       fmt::format("Node '{}' has not joined after {} s: {}", config.node_name, context.wait_seconds, last), 0,
       "holdfastd keeps trying. Check its progress with: holdfast cluster status");
+}
+
+void print_new_node_json(Context& context, const NodeConfig& config, const std::string& dir,
+                         Started started) {
+  print_json(context.out, Json{{"done", true},
+                               {"cluster_name", config.cluster_name},
+                               {"cluster_id", config.cluster_id},
+                               {"node_name", config.node_name},
+                               {"node_id", config.node.value},
+                               {"config", dir + "/holdfast.toml"},
+                               {"started", started == Started::yes}});
 }
 
 int give_up(Context& context, const std::string& doing, Error error, Undo& undo) {

@@ -43,6 +43,8 @@ std::string how_to_start(Started started, const std::string& dir);
 // Asks the service until this node is a member. timeout: says in which phase it is and why.
 Status wait_until_member(const Context& context, const NodeConfig& config);
 
+// Prints the --json result of a successful create or join.
+void print_new_node_json(Context& context, const NodeConfig& config, const std::string& dir, Started started);
 // Reports `error` with what was undone; returns the exit code.
 int give_up(Context& context, const std::string& doing, Error error, Undo& undo);
 
