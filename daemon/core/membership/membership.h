@@ -260,6 +260,7 @@ class Membership {
   void close_and_nominate(Instant now);
   void accept(const wire::Nomination& nomination, Instant now);
   void arbitrate_if_all_accepted(Instant now);
+  void init_regroup(uint64_t base, RegroupCause cause, Instant now);
   Row& own_row() { return regroup_->rows[self_]; }
   NodeSet participants() const;
   NodeSet reaching() const;

@@ -10,10 +10,9 @@
 
 namespace holdfast::core {
 
-void Membership::enter_regroup(RegroupCause cause, const std::string& detail, Instant now,
-                               const std::function<void(Regroup&)>& prepare) {
+void Membership::init_regroup(uint64_t base, RegroupCause cause, Instant now) {
   regroup_ = Regroup{};
-  regroup_->base = view_.epoch.value;
+  regroup_->base = base;
   regroup_->begun = now;
   regroup_->cause = cause;
   Row& own = own_row();
@@ -21,6 +20,11 @@ void Membership::enter_regroup(RegroupCause cause, const std::string& detail, In
   own.version = 1;
   own.heard = NodeSet::of(self_);
   own.reaches_lun = quorum_.reaches();
+}
+
+void Membership::enter_regroup(RegroupCause cause, const std::string& detail, Instant now,
+                               const std::function<void(Regroup&)>& prepare) {
+  init_regroup(view_.epoch.value, cause, now);
   phase_ = Phase::regroup;
   phase_reason_ = std::string(to_string(cause)) + ": " + detail;
   last_cause_ = cause;
@@ -36,19 +40,11 @@ void Membership::enter_regroup(RegroupCause cause, const std::string& detail, In
 }
 
 void Membership::enter_as_guest(const wire::Heartbeat& hb, Instant now) {
-  regroup_ = Regroup{};
-  regroup_->base = hb.regroup_base();
+  init_regroup(hb.regroup_base(), RegroupCause::join, now);
   regroup_->guest = true;
-  regroup_->begun = now;
-  regroup_->cause = RegroupCause::join;
-  Row& own = own_row();
-  own.incarnation = incarnation_;
-  own.version = 1;
-  own.heard = NodeSet::of(self_);
-  own.reaches_lun = quorum_.reaches();
   // Earlier promises of this incarnation, such as from an attempt to form, still bind it. No key belongs to
   // this promise.
-  if (highest_promise_ > regroup_->base) own.promises.push_back({Epoch{highest_promise_}, NodeId{}});
+  if (highest_promise_ > regroup_->base) own_row().promises.push_back({Epoch{highest_promise_}, NodeId{}});
   next_heartbeat_ = now;
 }
 
