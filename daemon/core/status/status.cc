@@ -12,6 +12,7 @@
 #include "core/status/witness_status.h"
 #include "model/codes/released_text.h"
 #include "model/lun/store.h"
+#include "model/properties/api_property.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "model/properties/timing.h"
@@ -35,16 +36,6 @@ using namespace objects;
 using Properties = google::protobuf::RepeatedPtrField<api::Property>;
 using Texts = google::protobuf::RepeatedPtrField<std::string>;
 
-void add_value(const std::string& name, const Value& value, Properties* out) {
-  auto* p = out->Add();
-  p->set_name(name);
-  p->set_is_list(value.has_list());
-  if (value.has_list())
-    *p->mutable_list() = value.list().items();
-  else
-    p->set_value(display(value));
-}
-
 // Adds all settable properties with their defaults, and reserved properties that have a value.
 void add_properties(const Tree& tree, const std::string& key, Scope scope, std::string_view type,
                     Properties* out) {
@@ -52,7 +43,7 @@ void add_properties(const Tree& tree, const std::string& key, Scope scope, std::
     if (p.scope != scope || p.type != (scope == Scope::parameter ? type : std::string_view())) continue;
     const Value* value = tree.find_value(key, p.name);
     if (!value && p.access != PropertyAccess::open) continue;
-    add_value(std::string(p.name), value ? *value : default_value(p), out);
+    add_api_property(p.name, value ? *value : default_value(p), out);
   }
 }
 
@@ -63,7 +54,7 @@ void add_unknown_parameters(const Tree& tree, const std::string& key, std::strin
   if (!parameters) return;
   for (const auto& [name, value] : parameters->values) {
     const Property* p = find_property(Scope::parameter, type, name);
-    if (!p) add_value(name, value, out);
+    if (!p) add_api_property(name, value, out);
   }
 }
 

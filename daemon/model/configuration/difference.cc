@@ -3,6 +3,7 @@
 
 #include "model/configuration/configuration.h"
 #include "model/properties/address_notation.h"
+#include "model/properties/api_property.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
 #include "model/relations/dependency_graph.h"
@@ -37,13 +38,7 @@ api::Command command(C::Verb verb, const std::string& object, bool force = false
 }
 
 void give(api::Command& command, std::string_view name, const Value& value) {
-  auto* p = command.add_properties();
-  p->set_name(std::string(name));
-  p->set_is_list(value.has_list());
-  if (value.has_list())
-    *p->mutable_list() = value.list().items();
-  else
-    p->set_value(display(value));
+  add_api_property(name, value, command.mutable_properties());
 }
 
 // An empty list is equivalent to an absent value.
