@@ -273,8 +273,7 @@ void read_quorum(Reader& r, const toml::table& root, NodeConfig& c) {
   } else if (q.kind == "lun") {
     if (!iscsi && !is_file_witness(q.device) && q.device.rfind("/dev/", 0) != 0)
       r.reject(t->get("device"),
-               fmt::format("quorum device '{}' is neither an iSCSI URL nor a path in /dev",
-                           shown_device(q.device)),
+               fmt::format("witness '{}' is neither an iSCSI URL nor a path in /dev", shown_device(q.device)),
                "Use iscsi://ADDRESS:3260/TARGET/LUN, or /dev/disk/by-id/… for a disk that the kernel has "
                "attached. For a file witness, use node:NAME or witness://…");
     if (iscsi && q.initiator_name.empty())

@@ -91,11 +91,11 @@ Status save_quorum(const NodeConfig::Quorum& quorum, const std::string& path) {
   const std::string changed = with_quorum(text, quorum);
   HOLDFAST_TRY(auto read_back, parse_node_config(changed, path));
   if (read_back.quorum.device != quorum.device || read_back.quorum.witnesses != quorum.witnesses)
-    return fail(
-        ErrorCode::unsupported,
-        fmt::format("Cannot update the quorum device in {}: the file has no plain [quorum] section", path), 0,
-        fmt::format("Edit the quorum settings in the file, and set: device = {}",
-                    toml_text::quoted(quorum.device)));
+    return fail(ErrorCode::unsupported,
+                fmt::format("Cannot update the quorum in {}: the file has no plain [quorum] section", path),
+                0,
+                fmt::format("Edit the quorum settings in the file, and set: device = {}",
+                            toml_text::quoted(quorum.device)));
   return write_config_file(changed, path);
 }
 

@@ -17,7 +17,7 @@ const char* name_of_event(const core::Event& event) {
                                           "a new node connection",
                                           "a lost node connection",
                                           "a network change",
-                                          "a quorum disk result",
+                                          "a quorum I/O result",
                                           "a quorum path change",
                                           "a monitor start",
                                           "a monitor exit",

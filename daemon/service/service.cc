@@ -76,7 +76,7 @@ class Service final : private Supervisor::Host {
   void save_quorum(const NodeConfig::Quorum& quorum) override {
     saver_.run([quorum, path = config_path_] {
       if (const Status saved = holdfast::save_quorum(quorum, path); !saved)
-        log(Priority::warning, fmt::format("Cannot save the new quorum device in the configuration file: {}. "
+        log(Priority::warning, fmt::format("Cannot save the new quorum in the configuration file: {}. "
                                            "Correct the [quorum] section by hand",
                                            saved.error().text()));
     });

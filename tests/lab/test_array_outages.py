@@ -65,7 +65,7 @@ def test_the_array_boots_five_minutes_after_the_servers(lab, cluster, tmp_path, 
         for node in lab.nodes:
             node.wait("the logins of the boot have failed", "systemctl is-failed open-iscsi", 300, 5)
             (text, *_) = cluster.wait("the status names the login", lambda: failed_logins(cluster, node))  # noqa: B023
-            assert "the quorum disk" in text and lab.storage.iqn in text
+            assert "the quorum LUN" in text and lab.storage.iqn in text
             assert "unknown from this node" in node.check("holdfast status")
         time.sleep(max(0, array_starts - time.monotonic()))
         lab.storage.boot()

@@ -190,10 +190,9 @@ Task<void> WitnessChange::job(Devices wanted, uint64_t view) {
 Task<Status> WitnessChange::convert(const Devices& wanted, uint64_t view) {
   const std::string present = parts_.host.quorum_device();
   if (present.size() > witness_name_bytes_max)
-    co_return fail(
-        ErrorCode::invalid_argument,
-        fmt::format("the name of the quorum device is longer than {} bytes", witness_name_bytes_max), 0,
-        "Shorten the name in holdfast.toml, and restart holdfastd");
+    co_return fail(ErrorCode::invalid_argument,
+                   fmt::format("the name of the witness is longer than {} bytes", witness_name_bytes_max), 0,
+                   "Shorten the name in holdfast.toml, and restart holdfastd");
   const disk::Superblock own = parts_.quorum.observation()->head.superblock;
   for (const auto& device : wanted) {
     if (device == present) continue;

@@ -37,7 +37,7 @@ Status Planner::check_quorum_device(const std::string& device) {
                   "node:NAME or witness://…");
   if (device.starts_with("iscsi://") && device.find('@') != std::string::npos)
     return refuse(ErrorCode::invalid_argument, "the URL contains a secret, which all users could then read",
-                  "Omit the login. Each node keeps the login of its current quorum device");
+                  "Omit the login. Each node keeps the login of its current quorum LUN");
   if (auto unused = check_not_a_data_disk(tree_, device, {}); !unused) return refuse(unused.error());
   constexpr uint64_t level_of_portals = 3;
   if (each_portal(device).size() > 1 && tree_.get("cluster", cluster::FunctionalLevel) < level_of_portals)

@@ -94,7 +94,7 @@ void add_cluster_verbs(CLI::App* root, Registry& r) {
                 "Keep the local replica in this directory. Default: /var/lib/holdfast");
   v->add_option("--runtime-dir", create->runtime_dir,
                 "Keep the socket and locks in this directory. Default: /run/holdfast");
-  v->add_flag("--force", create->force, "Overwrite existing data on the quorum device");
+  v->add_flag("--force", create->force, "Overwrite existing data on the quorum LUN");
   v->add_flag("--no-start", create->no_start, "Do not enable or start holdfastd");
 
   auto join = std::make_shared<JoinOptions>();
@@ -208,11 +208,11 @@ void add_cluster_verbs(CLI::App* root, Registry& r) {
   auto destroy = std::make_shared<DestroyOptions>();
   v = r.verb(cluster, "destroy", "Delete the cluster configuration, keys and replica from this host",
              "  holdfast cluster destroy --yes\n  holdfast cluster destroy --wipe-quorum      on the last "
-             "node: also erase the quorum device",
+             "node: also erase the quorum",
              destroy, cluster_destroy);
   r.here(v);
   v->add_flag("--wipe-quorum", destroy->wipe_quorum,
-              "Also erase the quorum device, if it belongs to this cluster and is unused");
+              "Also erase the quorum, if it belongs to this cluster and is unused");
   v->add_flag("--force", destroy->force, "Continue even if holdfastd does not stop");
 }
 

@@ -93,7 +93,7 @@ void add_health(const api::Status& s, Exposition& out) {
 
 void add_quorum(const api::Status& s, Exposition& out) {
   const auto& q = s.quorum();
-  out.gauge("holdfast_quorum_state", "State of the quorum disk on this node: 1 for the current state.");
+  out.gauge("holdfast_quorum_state", "State of the quorum on this node: 1 for the current state.");
   out.add_state({}, {"held", "observed", "degraded", "unreachable"}, q.state());
   out.gauge("holdfast_quorum_path_up", "1 if this path to the quorum LUN works.");
   for (const auto& path : q.paths()) {

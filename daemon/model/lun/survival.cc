@@ -93,7 +93,7 @@ Survival survival_of(const api::Status& status, const std::vector<api::WitnessSt
     if (survives(domain, domain)) {
       survives_some = survives_some || domain.is_member;
     } else if (domain.node.empty()) {
-      needed.push_back(witnesses.size() == 1 ? "the quorum device" : join(domain.devices));
+      needed.push_back(witnesses.size() == 1 ? "the only witness" : join(domain.devices));
     } else {
       needed.push_back("node " + domain.node);
       if (!domain.devices.empty() && status.nodes_size() > 1) out.needed_nodes.push_back(domain.node);

@@ -20,7 +20,7 @@ constexpr EventKind kinds[] = {
     {"MONITOR_STATE", false, "A resource monitor died"},
     {"CLUSTER_STATE", false, "This node became ready, or left the cluster"},
     {"REGROUP", false, "The nodes are agreeing on a new membership"},
-    {"QUORUM_STATE", false, "The quorum disk was acquired, lost or unreachable, or needs a new key"},
+    {"QUORUM_STATE", false, "The quorum was acquired, lost or unreachable, or needs a new key"},
     {"QUORUM_DEVICE", false, "The quorum has moved to another LUN, or that move failed"},
     {"CHECKPOINT", false, "Checkpointed files were restored, or caused an error"},
     {"CONFIRMATION", false, "A change is waiting for confirmation, or was undone"},

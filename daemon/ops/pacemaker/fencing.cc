@@ -107,8 +107,7 @@ std::optional<PowerDevice> read_device(const Translation& t, Resource& resource)
     entry.differ(
         "Holdfast reserves the disks itself. Take each disk out of this device during the handover.");
   } else if (is_in(agent, core::Names{"fence_sbd", "external/sbd", "fence_watchdog"})) {
-    entry.differ(
-        "The quorum disk and the watchdog replace SBD. Arm the watchdog after you have stopped sbd.");
+    entry.differ("The quorum and the watchdog replace SBD. Arm the watchdog after you have stopped sbd.");
   } else if (!agent.starts_with("fence_") || !is_alphanumeric(agent, "_-") || !core::switches_power(agent)) {
     entry.lose("Holdfast runs only fence_* agents that switch the power.");
   } else if (std::ranges::any_of(resource.parameters, [](const auto& item) {

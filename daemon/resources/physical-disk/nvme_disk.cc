@@ -43,7 +43,7 @@ Status NvmeDisk::check_not_a_quorum(LunWorker& worker) const {
     HOLDFAST_TRY(const auto contents, scsi::read_contents(lun, limit));
     if (std::ranges::none_of(contents, &scsi::Content::is_holdfast)) return {};
     return fail(ErrorCode::foreign, "Cannot use the disk: it contains a Holdfast quorum", 0,
-                "Check the property Device. Erase a former quorum disk with: dd if=/dev/zero of=DEVICE bs=1M "
+                "Check the property Device. Erase a former quorum LUN with: dd if=/dev/zero of=DEVICE bs=1M "
                 "count=1");
   });
 }

@@ -56,7 +56,7 @@ void HostSampler::find_absent_disk(const core::Tree& tree, const NodeConfig& con
     const auto identity = disk::identify(witness);
     const auto device = identity.and_then([](const auto& name) { return disk::find_paths(name); });
     if (device ? device->working == 0 : device.error().code == ErrorCode::not_found) {
-      sample->absent_disk = "the quorum disk";
+      sample->absent_disk = "the quorum LUN";
       return;
     }
   }

@@ -21,7 +21,7 @@ class HostSampler {
     uint64_t fingerprint = 0;         // see NodePreflight::fingerprint_of()
     std::optional<ProbePlan> probes;  // absent if the last plan still applies
     bool may_log_in = false;          // see storage_logins.h
-    std::string absent_disk;          // "the quorum disk"; only set with `may_log_in`
+    std::string absent_disk;          // "the quorum LUN"; only set with `may_log_in`
   };
   // `sequence` is the newest update in `tree`.
   Sample sample(const core::Tree& tree, Sequence sequence, const NodeConfig& config);

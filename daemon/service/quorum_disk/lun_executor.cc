@@ -118,8 +118,8 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
 LunResult LunExecutor::run(const LunOp& op, const scsi::KeepWaitingForReset& keep_waiting) {
   Status status;
   if (op.kind == LunOp::Kind::open && !op.device.empty() && op.device != device_) {
-    auto other = find_ ? find_(op.device)
-                       : fail(ErrorCode::unsupported, "this node cannot switch to another quorum device");
+    auto other =
+        find_ ? find_(op.device) : fail(ErrorCode::unsupported, "this node cannot switch to another witness");
     if (other) {
       if (lun_) lun_->close();
       lun_ = std::move(*other);

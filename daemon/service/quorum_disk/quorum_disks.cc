@@ -40,8 +40,8 @@ core::QuorumPathsSeen log_changes(const std::vector<scsi::PathState>& now, PathE
     std::string& error = known[path.path];
     if (now.size() > 1 && error != path.error)
       log(path.error.empty() ? Priority::notice : Priority::warning,
-          path.error.empty() ? fmt::format("Quorum disk path {} works again", path.path)
-                             : fmt::format("Cannot use quorum disk path {}: {}", path.path, path.error));
+          path.error.empty() ? fmt::format("Quorum LUN path {} works again", path.path)
+                             : fmt::format("Cannot use quorum LUN path {}: {}", path.path, path.error));
     error = path.error;
     seen.paths.push_back({path.path, path.in_use, path.error});
   }

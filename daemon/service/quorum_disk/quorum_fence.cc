@@ -22,7 +22,7 @@ Status QuorumFence::admit(scsi::Lun& lun, const scsi::Capabilities& can, Duratio
 
 Status QuorumFence::register_key(scsi::Lun& lun, const core::LunOp& op) {
   if (!host_id_.empty() && fence_.is_unfinished(op.own))
-    return fail(ErrorCode::conflict, "the takeover of the quorum disk is unfinished");
+    return fail(ErrorCode::conflict, "the takeover of the quorum LUN is unfinished");
   return lun.register_key(op.own, op.other, op.deadline);
 }
 
@@ -52,11 +52,11 @@ Status QuorumFence::preempt(scsi::Lun& lun, const core::LunOp& op) {
   if (host_id_.empty()) return pass_on();
   HOLDFAST_TRY(const auto hosts, lun.read_full_status(op.deadline));
   const auto holder = std::ranges::find(hosts, true, &scsi::FullStatusEntry::holder);
-  if (holder == hosts.end()) return fail(ErrorCode::conflict, "the quorum disk has lost its reservation");
+  if (holder == hosts.end()) return fail(ErrorCode::conflict, "the quorum LUN has lost its reservation");
   const bool is_finished = !fence_.is_unfinished(holder->key);
   if (is_finished && holder->transport_id == host_id_) return pass_on();  // It only removes registrations.
   if (without_mark(holder->key) != op.other)
-    return fail(ErrorCode::conflict, fmt::format("key {} holds the quorum disk", to_string(holder->key)));
+    return fail(ErrorCode::conflict, fmt::format("key {} holds the quorum LUN", to_string(holder->key)));
 
   Status taken = fence_.take(lun, {.host_id = host_id_,
                                    .holder = holder->key,

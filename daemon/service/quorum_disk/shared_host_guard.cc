@@ -34,7 +34,7 @@ Status SharedHostGuard::admit(scsi::Lun& lun, const scsi::Capabilities& can, Dur
       return fail(
           ErrorCode::unreachable,
           fmt::format(
-              "node {} has reserved the NVMe quorum disk with the host id of this node. Its write may be "
+              "node {} has reserved the NVMe quorum LUN with the host id of this node. Its write may be "
               "pending, and only another node can end it",
               nvme::owner_key(key).node().value),
           0,
@@ -51,13 +51,13 @@ Status SharedHostGuard::check_reservation(scsi::Lun& lun, Duration limit) {
   // A target that restarts counts from 0 again, and may bring back an outdated reservation.
   if (now.generation < std::exchange(generation_, now.generation)) {
     lun.close();
-    return fail(ErrorCode::unreachable, "the NVMe target of the quorum disk has restarted");
+    return fail(ErrorCode::unreachable, "the NVMe target of the quorum LUN has restarted");
   }
   if (now.key != own_key_) {
     HOLDFAST_TRY(own_key_, key_if_holder(lun, limit));
   }
   if (now.held() && now.key == own_key_) return {};
-  return fail(ErrorCode::conflict, "this node has lost the reservation of the quorum disk");
+  return fail(ErrorCode::conflict, "this node has lost the reservation of the quorum LUN");
 }
 
 Status SharedHostGuard::write(scsi::Lun& lun, uint64_t offset_bytes, const std::string& data,

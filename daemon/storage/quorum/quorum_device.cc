@@ -87,7 +87,7 @@ Status look_at_reservations(scsi::Lun& lun, QuorumContent* content) {
   content->device = what.vendor + " " + what.product + ", " + std::to_string(lun.size_bytes() >> 20) + " MiB";
   if (!what.persistent_reservations)
     return fail(ErrorCode::unsupported,
-                "Cannot use the LUN as a quorum disk: the storage target does not support persistent "
+                "Cannot use the LUN as a quorum LUN: the storage target does not support persistent "
                 "reservations",
                 0, "Choose another target or LUN, and test it with: holdfast disk probe DEVICE");
   HOLDFAST_TRY(auto reservation, lun.read_reservation(command_deadline));
@@ -177,7 +177,7 @@ Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
     out.head = core::decode_superblocks(head);
     if (head.size() < core::head_bytes || !out.head.valid)
       return fail(ErrorCode::corrupt,
-                  fmt::format("Cannot verify quorum disk {}: the disk has no valid Holdfast superblock",
+                  fmt::format("Cannot verify the quorum on {}: the disk has no valid Holdfast superblock",
                               device->name()),
                   0,
                   "Check that this is the right disk. If so, recreate it from the replica of this node with: "
@@ -211,7 +211,7 @@ Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
   }
   if (!found)
     return fail(ErrorCode::internal,
-                fmt::format("Cannot verify quorum disk {}: reading stopped before the end of the log",
+                fmt::format("Cannot verify the quorum on {}: reading stopped before the end of the log",
                             device->name()),
                 0, "Check the path to the disk, and repeat the command");
   if (!found->status && found->status.error().code != ErrorCode::corrupt) return fail(found->status.error());
@@ -232,14 +232,14 @@ Status wipe_quorum(const NodeConfig& config) {
   if (content.cluster_id.empty()) return {};  // nothing of ours is there
   if (content.cluster_id != config.cluster_id)
     return fail(ErrorCode::foreign,
-                fmt::format("Cannot wipe quorum disk {}: the disk belongs to another cluster, '{}'",
+                fmt::format("Cannot wipe the quorum on {}: the disk belongs to another cluster, '{}'",
                             device->name(), content.cluster_name),
                 0, "Check the option 'device' in the [quorum] section of holdfast.toml");
   if (content.alive)
     return fail(
         ErrorCode::busy,
         fmt::format(
-            "Cannot wipe quorum disk {}: the disk is in use by a node that still writes disk heartbeats",
+            "Cannot wipe the quorum on {}: the disk is in use by a node that still writes disk heartbeats",
             device->name()),
         0, "Stop all nodes first with: holdfast cluster shutdown");
   if (config.quorum.device.starts_with(outside_witness_prefix))

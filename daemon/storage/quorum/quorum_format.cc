@@ -64,7 +64,7 @@ Status refuse_foreign(scsi::Lun& lun, const NodeConfig& config, const std::strin
   auto view = core::decode_superblocks(head);
   if (view.valid)
     return fail(ErrorCode::foreign,
-                fmt::format("Cannot format quorum disk {}: the disk belongs to cluster '{}' ({})",
+                fmt::format("Cannot format the quorum on {}: the disk belongs to cluster '{}' ({})",
                             shown_device(config.quorum.device), view.superblock.cluster_name(),
                             view.superblock.cluster_id()),
                 0,
@@ -73,7 +73,7 @@ Status refuse_foreign(scsi::Lun& lun, const NodeConfig& config, const std::strin
   if (config.quorum.kind == "local") return {};
   if (auto found = scsi::foreign_content(lun))
     return fail(ErrorCode::foreign,
-                fmt::format("Cannot format quorum disk {}: the disk contains {}",
+                fmt::format("Cannot format the quorum on {}: the disk contains {}",
                             shown_device(config.quorum.device), *found),
                 0, "Choose another LUN. If the data is no longer needed, overwrite it with --force");
   return {};
@@ -118,7 +118,7 @@ Status check_paths(const NodeConfig& config, const std::function<void(const std:
 
 Status as_format_error(const NodeConfig& config, Status status) {
   if (!status)
-    status.error().message = fmt::format("Cannot format quorum disk {}: {}",
+    status.error().message = fmt::format("Cannot format the quorum on {}: {}",
                                          shown_device(config.quorum.device), status.error().message);
   return status;
 }
@@ -132,25 +132,26 @@ Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
   RETURN_IF_ERROR(lun->open(deadline));
   if (lun->size_bytes() < core::quorum_lun_bytes_min)
     return fail(ErrorCode::full,
-                fmt::format("Cannot format quorum disk {}: the disk has only {} MiB",
+                fmt::format("Cannot format the quorum on {}: the disk has only {} MiB",
                             shown_device(config.quorum.device), lun->size_bytes() >> 20),
                 0, "Use a LUN of at least 32 MiB");
   RETURN_IF_ERROR(ours(*lun));
   HOLDFAST_TRY(auto held, lun->read_reservation(deadline));
   if (held.held() && !take_reservation)
     return fail(ErrorCode::busy,
-                fmt::format("Cannot format quorum disk {}: key {} holds a reservation on the LUN",
+                fmt::format("Cannot format the quorum on {}: key {} holds a reservation on the LUN",
                             shown_device(config.quorum.device), to_string(held.key)),
                 0, "Make sure that no host uses this LUN, then repeat the command with --force");
   HOLDFAST_TRY(auto capabilities, lun->capabilities(deadline));
   if (!capabilities.persistent_reservations || !capabilities.supports(scsi::ReservationType::write_exclusive))
-    return fail(ErrorCode::unsupported,
-                fmt::format("Cannot format quorum disk {}: the LUN does not support persistent reservations "
-                            "of type Write Exclusive",
-                            shown_device(config.quorum.device)),
-                0,
-                fmt::format("Show the capabilities of the LUN with: holdfast disk probe {}",
-                            shell_word(shown_device(config.quorum.device))));
+    return fail(
+        ErrorCode::unsupported,
+        fmt::format("Cannot format the quorum on {}: the LUN does not support persistent reservations "
+                    "of type Write Exclusive",
+                    shown_device(config.quorum.device)),
+        0,
+        fmt::format("Show the capabilities of the LUN with: holdfast disk probe {}",
+                    shell_word(shown_device(config.quorum.device))));
   RETURN_IF_ERROR(
       as_format_error(config, check_nvme_quorum(config.quorum.device, cluster_tag(config.cluster_id))));
   RETURN_IF_ERROR(as_format_error(config, prepare_reservation(*lun, config, capabilities)));
@@ -295,9 +296,10 @@ Status write_quorum(scsi::Lun& lun, disk::Superblock superblock, disk::Checkpoin
   }
   HOLDFAST_TRY(auto back, read_head(lun));
   if (!core::decode_superblocks(back).valid)
-    return fail(ErrorCode::io,
-                fmt::format("Cannot format quorum disk {}: the superblock is invalid when read back", device),
-                0, "Check the storage, and make sure that no other host writes to this LUN");
+    return fail(
+        ErrorCode::io,
+        fmt::format("Cannot format the quorum on {}: the superblock is invalid when read back", device), 0,
+        "Check the storage, and make sure that no other host writes to this LUN");
   return {};
 }
 
@@ -369,7 +371,7 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
     const bool is_foreign = capabilities.is_nvme() && held.key.tag() != cluster_tag(config.cluster_id);
     if (held.held() && (held.type != scsi::ReservationType::write_exclusive || is_foreign))
       return fail(ErrorCode::busy,
-                  fmt::format("Cannot rebuild the quorum disk: the LUN is reserved as a data disk by key {}",
+                  fmt::format("Cannot rebuild the quorum: the LUN is reserved as a data disk by key {}",
                               to_string(held.key)),
                   0, "Choose an unused LUN, or overwrite this LUN with --force");
     return refuse_foreign(lun, config, head);

@@ -143,7 +143,7 @@ std::string drawback(const Situation& now, const Move& move, const CandidateNode
     return fmt::format("has not been healthy for {} s (FailbackDelay, at least a minute)",
                        settled.ms() / 1000);
   }
-  return now.unsound.contains(node.id) ? "misses a network or the quorum disk" : "";
+  return now.unsound.contains(node.id) ? "misses a network or the quorum" : "";
 }
 
 // The scheduler would undo these moves of an administrator.

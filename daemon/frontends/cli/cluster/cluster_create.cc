@@ -31,7 +31,7 @@ Result<NodeConfig> plan(const Context& context, const CreateOptions& o) {
   HOLDFAST_TRY(c.quorum.device, o.local_quorum.empty() ? first_quorum_device(o.quorum, o.node)
                                                        : Result<std::string>(o.local_quorum));
   if (c.quorum.device.empty())
-    return fail(ErrorCode::invalid_argument, "no quorum device was specified", 0,
+    return fail(ErrorCode::invalid_argument, "no quorum was specified", 0,
                 "Add --quorum iscsi://… or --quorum /dev/disk/by-id/…. Without a LUN, use --quorum "
                 "node:NAME. For a single node, use --local-quorum FILE");
   c.quorum.initiator_name = o.initiator;
@@ -51,7 +51,7 @@ Status check_quorum(const Context& context, const NodeConfig& c, bool force, Quo
     return {};
   }
   HOLDFAST_TRY(*content, context.environment.inspect_quorum(c));
-  std::string device = "quorum device " + redact(c.quorum.device);
+  std::string device = "quorum LUN " + redact(c.quorum.device);
   if (content->alive)
     return fail(ErrorCode::conflict,
                 fmt::format("{} is in use by the running cluster '{}'", device, content->cluster_name), 0,
@@ -90,7 +90,7 @@ Status build(Context& context, const CreateOptions& o, const NodeConfig& c, cons
   format.time_zone = time_zone_rule({});  // of this host
   RETURN_IF_ERROR(install_files(c, o.dir, files, undo, [&]() -> Status {
     if (is_file_witness(c.quorum.device)) RETURN_IF_ERROR(prepare_first_witness(context, c, o.quorum));
-    undo.on_failure(fmt::format("quorum device {}{}", redact(c.quorum.device),
+    undo.on_failure(fmt::format("the quorum on {}{}", redact(c.quorum.device),
                                 content.blank ? "" : " (its previous contents are lost)"),
                     [&context, c] { return wipe_new_quorum(context, c); });
     return context.environment.format_quorum(c, format);

@@ -193,7 +193,7 @@ int cluster_destroy(Context& context, const DestroyOptions& o) {
   if (o.wipe_quorum)
     question += !c->quorum.witnesses.empty()
                     ? ", and wipes all witnesses"
-                    : fmt::format(", and wipes the quorum device {}", redact(c->quorum.device));
+                    : fmt::format(", and wipes the quorum on {}", redact(c->quorum.device));
   if (exists(own_witness_data(*c))) question += ". It also deletes the witness on this node";
   if (int no = confirm(context, question)) return no;
   const std::string elsewhere = o.wipe_quorum ? "" : left_elsewhere(context, *c);

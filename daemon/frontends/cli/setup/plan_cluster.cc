@@ -92,7 +92,7 @@ class ClusterPlanner {
       HOLDFAST_TRY(const auto identity, find_disk(hosts_, text));
       const Disk& disk = disks_.at(identity);
       if (identity == quorum_ || disk.use == "quorum")
-        return refusal(fmt::format("Cannot use disk {} for data: the disk is the quorum disk", identity),
+        return refusal(fmt::format("Cannot use disk {} for data: the disk is the quorum LUN", identity),
                        choice_hint);
       chosen_.insert(identity);
       if (!disk.empty)

@@ -112,7 +112,7 @@ TEST_F(SetupPlan, WritesOnlyToDisksThatAreEmptyOnEveryHost) {
   options.data_disks.push_back(spare);
   EXPECT_THAT(second(), HasSubstr("--disk " + spare));
   options.data_disks.push_back(quorum);
-  EXPECT_THAT(second(), refused("is the quorum disk"));
+  EXPECT_THAT(second(), refused("is the quorum LUN"));
   hosts[0].disks[quorum].empty = false;
   EXPECT_THAT(second(), refused("not empty"));
   hosts[1].disks.erase(quorum);

@@ -33,6 +33,6 @@ export function quorumView({ cluster: { status } }) {
         section("Quorum", el("p", {}, badge(quorum.state), " ", quorum.reason), facts(quorum)),
         witnesses.length > 0 && section("Witnesses", table("Witnesses", ["Device", "State", "Not reached by", "Reason"], witnesses)),
         quorum.paths.length > 0 && section(`Paths from ${status.node_name}`, pathList(quorum.paths)),
-        section("Access by node", table("Access to the quorum disk", ["Node", "State", "Has access"], reach)),
+        section("Access by node", table("Access to the quorum", ["Node", "State", "Has access"], reach)),
     ];
 }

@@ -75,7 +75,7 @@ struct PlayedHost {
     return fail(ErrorCode::cancelled, "killed");
   }
   // Advances by one interval of the caller.
-  void step(const std::string& absent = "the quorum disk") {
+  void step(const std::string& absent = "the quorum LUN") {
     now = now + Duration::seconds(2);
     logins.update(absent, now);
     sleep_for(Duration::milliseconds(5));
