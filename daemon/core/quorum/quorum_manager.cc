@@ -292,12 +292,12 @@ std::string QuorumManager::find_mismatch(const HeadView& head,
   if (found.cluster_id() != config_.cluster_id)
     return fmt::format("the quorum LUN belongs to cluster '{}'", found.cluster_name());
   if (found.created_wall_ms() < expected.created_ms)
-    return "the quorum device of this node is older than the last 'holdfast quorum rebuild'";
+    return "the witness of this node is older than the last 'holdfast quorum rebuild'";
   if (expected.created_ms != 0 && found.created_wall_ms() > expected.created_ms) return {};
   // After a rollback under a running cluster, only the disk heartbeat is current until the next view.
   const uint64_t epoch = std::max(found.epoch(), disk_heartbeat ? disk_heartbeat->epoch.value : 0);
   if (epoch >= expected.epoch) return {};
-  return fmt::format("the quorum device of this node is an outdated copy (epoch {}, expected {})", epoch,
+  return fmt::format("the witness of this node is an outdated copy (epoch {}, expected {})", epoch,
                      expected.epoch);
 }
 
