@@ -92,7 +92,7 @@ void FenceTrust::record(Instant now) {
   }
   Edit edit;
   require_same_incarnation(tree, subject.node, &edit);
-  edit.require_unchanged("cluster", Sequence{tree.key("cluster").changed_at});  // The settings were tested.
+  edit.require_unchanged("cluster", Sequence{tree.key("cluster").newest_below});  // the tested settings
   edit.set(key, node::FenceTrustedFor, trusted).set(key, node::FenceTestProblem, problem);
   // The next evaluation repeats this call, and finds the result recorded unless the commit has failed.
   propose(edit,

@@ -225,7 +225,7 @@ void Executor::publish(const GroupRun& run, const std::vector<std::string>& reso
   }
   // R5: a statement about the whole group must not apply to a later move.
   const auto about_group = [&](const std::string& text) {
-    edit.require_unchanged(path, Sequence{tree.find(path)->changed_at});
+    edit.require_unchanged(path, Sequence{tree.key(path).newest_below});
     what += what.empty() ? text : " (" + text + ")";
     urgent = true;
   };

@@ -71,7 +71,7 @@ void Executor::end_supervision(Edit& edit, const failover::GroupFacts& group,
   const bool ends_outage =
       (key.find(group::FailedResources) != nullptr || key.find(group::RetryAwaits) != nullptr) && runs() &&
       all_have_lasted(outage_ends_after);
-  if (ends_move || ends_outage) edit.require_unchanged(path, Sequence{key.changed_at});
+  if (ends_move || ends_outage) edit.require_unchanged(path, Sequence{key.newest_below});
   if (ends_outage) failover::end_outage(tree, group.name, &edit);
   for (const auto name : Names{group::ReturnTo, group::MoveFailedOn, group::MoveFailure, group::MoveFailedAt,
                                group::FailedBeforeMove})
