@@ -1,6 +1,7 @@
 #include "ops/configuration/changes.h"
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include "model/configuration/backup.h"
 #include "model/configuration/expected.h"
 #include "model/configuration/merge.h"
 #include "model/properties/fields.h"
@@ -84,16 +85,18 @@ Result<api::Apply> plan_rollback(client::Client& client, const core::Tree& prese
   std::set<std::string> unknown_states;
   RETURN_IF_ERROR(go_back(client, sequence, "", false, &then, &unknown_states));
   options.stored = true;
-  HOLDFAST_TRY(auto changes, plan_changes(present, core::configuration_of(then), options));
+  auto wanted = core::configuration_of(then);
+  *warning = core::keep_fence_settings(then, {}, present, &wanted.cluster);
+  HOLDFAST_TRY(auto changes, plan_changes(present, std::move(wanted), options));
   std::string names;
   for (const auto& command : changes.commands())
     if (command.verb() == api::Command::RESOURCE_CREATE && unknown_states.contains(command.object()))
       append_item(names, ", ", "'" + command.object() + "'");
-  *warning = names.empty() ? ""
-                           : fmt::format(
-                                 "An earlier release did not record whether these resources were offline, so "
-                                 "they start with their groups: {}",
-                                 names);
+  if (!names.empty())
+    append_item(*warning, ". ",
+                fmt::format("An earlier release did not record whether these resources were offline, so "
+                            "they start with their groups: {}",
+                            names));
   return changes;
 }
 

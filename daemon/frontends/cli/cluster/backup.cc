@@ -118,9 +118,10 @@ int backup_inspect(Context& c, const BackupOptions& o) {
 int backup_restore(Context& c, const RestoreOptions& o) {
   auto backup = read_backup(o.apply.file);
   if (!backup) return report(c, backup.error());
-  auto then = core::configuration_of(tree_of(*backup));
-  core::keep_given_disks(tree_of(*backup), &then);
-  std::map<std::string, std::string> names;
+  const core::Tree stored = tree_of(*backup);
+  auto then = core::configuration_of(stored);
+  core::keep_given_disks(stored, &then);
+  core::NodeNames names;
   for (const auto& text : o.nodes) {
     const size_t equals = text.find('=');
     if (equals == std::string::npos || equals == 0)
@@ -131,7 +132,6 @@ int backup_restore(Context& c, const RestoreOptions& o) {
           exit_usage);
     names[text.substr(0, equals)] = text.substr(equals + 1);
   }
-  core::rename_nodes(names, &then);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   if (o.files)
@@ -141,10 +141,19 @@ int backup_restore(Context& c, const RestoreOptions& o) {
   FileRestore files(c, *client, *backup, o);
   ApplyOptions back = o.apply;
   back.stored = true;
+  std::set<std::string> shown;
   const auto plan = [&](const core::Tree& present) -> Result<api::Apply> {
-    HOLDFAST_TRY(auto wanted, o.group.empty()
-                                  ? Result<core::Configuration>(then)
-                                  : core::with_group_of(then, o.group, core::configuration_of(present)));
+    HOLDFAST_TRY(auto wanted, o.group.empty() ? Result<core::Configuration>(then)
+                                              : core::with_group_of(then, o.group, {}));
+    auto warnings = core::rename_nodes(names, present, &wanted);
+    if (o.group.empty()) {
+      warnings.push_back(core::keep_fence_settings(stored, names, present, &wanted.cluster));
+    } else {
+      HOLDFAST_TRY(wanted, core::with_group_of(wanted, o.group, core::configuration_of(present)));
+    }
+    for (const auto& warning : warnings)
+      if (!warning.empty() && shown.insert(warning).second)
+        c.err << "holdfast: " << in_one_line(warning) << "\n";
     HOLDFAST_TRY(auto changes, plan_changes(present, std::move(wanted), back));
     files.hold_back(&changes);
     RETURN_IF_ERROR(files.check_undo(present));

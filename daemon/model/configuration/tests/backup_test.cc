@@ -70,7 +70,9 @@ TEST(Backup, UnsoundDatabaseIsRefused) {
 
 TEST(Backup, NodesGetOtherNames) {
   auto then = configuration_of(small_cluster());
-  rename_nodes({{"n1", "db1"}, {"n3", ""}}, &then);
+  then.cluster["FenceOptions"] = list_value({"ip=::1", "n1:plug=1", "n3:plug=3"});
+  EXPECT_TRUE(rename_nodes({{"n1", "db1"}, {"n3", ""}}, {}, &then).empty());
+  EXPECT_EQ(display(then.cluster["FenceOptions"]), display(list_value({"ip=::1", "db1:plug=1"})));
   EXPECT_EQ(display(then.groups["web"]["PreferredOwners"]), "db1");
   EXPECT_EQ(display(then.resources["disk"]["PossibleOwners"]), "db1");
 }
