@@ -2,13 +2,18 @@
 
 #include <algorithm>
 
+#include "model/configuration/backup.h"
 #include "model/database/paths.h"
+#include "model/fencing/resets.h"
 #include "model/lun/lineage.h"
 #include "model/lun/store.h"
 #include "model/mirror/mirror.h"
 #include "model/properties/fields.h"
 #include "model/quorum/witnesses.h"
 #include "model/relations/parallel.h"
+#include "model/schema/configuration_rules.h"
+#include "model/state/left.h"
+#include "model/state/node_maintenance.h"
 #include "model/state/nodes.h"
 
 namespace holdfast::core {
@@ -19,21 +24,58 @@ bool is_newer_state(const disk::Checkpoint& a, const disk::Checkpoint& b) {
          std::pair(state_of_replica(b).quorum_created_ms(), b.sequence());
 }
 
-Transaction copy_membership(const Tree& from) {
+void replace_subtree(const Tree& from, const std::string& root, Edit* edit) {
+  edit->remove(root);
+  from.visit(root, [&](const std::string& path, const Tree::Key& key) {
+    edit->create(path);
+    for (const auto& [name, value] : key.values) edit->set(path, name, value);
+    return true;
+  });
+}
+
+Transaction copy_membership(const Tree& tree, const Tree& from, std::vector<std::string>* notes) {
   Edit edit;
   for (const char* root : {"nodes", "revoked"}) {
-    edit.remove(root).create(root);
-    from.visit(root, [&](const std::string& path, const Tree::Key& key) {
-      edit.create(path);
-      for (const auto& [name, value] : key.values) edit.set(path, name, value);
-      return true;
-    });
+    replace_subtree(from, root, &edit);
+    edit.create(root);
   }
-  for (const auto name : Names{cluster::NextNode, cluster::NextAuthority}) {
+  std::vector<std::string_view> copied{cluster::NextNode, cluster::NextAuthority, cluster::FunctionalLevel};
+  Settings kept;
+  if (auto note = keep_fence_settings(tree, {}, from, &kept); !note.empty()) {
+    notes->push_back(std::move(note));
+    copied.insert(copied.end(), {cluster::FenceAgents, cluster::FenceOptions, cluster::FenceSecrets});
+  }
+  for (const auto name : copied) {
     if (const Value* value = from.find_value("cluster", name))
       edit.set("cluster", name, *value);
     else
       edit.unset("cluster", name);
+  }
+  return edit.done();
+}
+
+// Resources can outlive holdfastd after a failed stop, in node maintenance, and until a promised reset.
+// Only the replica knows their nodes.
+Transaction keep_running_resources(const Tree& tree, const Tree& replica) {
+  Edit edit;
+  for (const auto& name : tree.children("resources")) {
+    const std::string path = resource_path(name), group_now = replica.get(path, resource::Group);
+    replace_subtree(replica, path + "/Left", &edit);
+    const Tree::Key& now = replica.key(group_path(group_now));
+    const NodeId owner{now.get(group::Owner)};
+    const bool is_promised = promised_timeout(replica, group_now).ns > 0;
+    if (owner.is_none() || failover::belongs_to_instance(tree, name) ||
+        (!is_promised && !in_maintenance(replica, owner) && failover::read_left(replica, name).empty()))
+      continue;
+    const std::string key = group_path(tree.get(path, resource::Group));
+    if (tree.get(key, group::Parallel)) continue;
+    edit.set(key, group::Owner, owner.value);
+    if (is_promised)
+      edit.set(key, group::ResetGeneration, now.get(group::Generation))
+          .set(key, group::Generation, now.get(group::Generation))
+          .set(key, group::ResetTimeout, now.get(group::ResetTimeout))
+          .set(key, group::ResetPromises, now.get(group::ResetPromises))
+          .unset(key, group::ReleasedGeneration);
   }
   return edit.done();
 }
@@ -91,8 +133,14 @@ Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const dis
     Tree current;
     RETURN_IF_ERROR(current.load(replica->tree()));
     const Sequence now{source.sequence()};
-    tree.apply(copy_membership(current), now, Tree::NoticeDetail::nothing);
+    tree.apply(copy_membership(tree, current, notes), now, Tree::NoticeDetail::nothing);
+    tree.apply(keep_running_resources(tree, current), now, Tree::NoticeDetail::nothing);
+    // The administrator has chosen this state, so an old timeout must not undo a part of it.
+    tree.apply(Edit().remove("unconfirmed").done(), now, Tree::NoticeDetail::nothing);
     tree.apply(forget_evicted_nodes(tree, current, self, notes), now, Tree::NoticeDetail::nothing);
+    if (const auto checked = check_configuration(current, tree, /*stored=*/true); !checked)
+      notes->push_back(
+          fmt::format("The backup does not fit the present cluster: {}", checked.error().text()));
     *source.mutable_tree() = tree.to_proto();
   }
   if (!tree.exists(node_path(self)))
@@ -120,7 +168,10 @@ void prepare_rebuilt_database(const disk::Superblock& superblock, uint64_t key_c
   Edit edit;
   const uint64_t generation = std::max(key_counter, highest_key_counter(*tree)) + 1;
   edit.set("cluster", cluster::GenerationFloor, generation);
-  for (const auto& name : tree->children("groups")) edit.set(group_path(name), group::Generation, generation);
+  for (const auto& name : tree->children("groups")) {
+    edit.set(group_path(name), group::Generation, generation);
+    if (promised_timeout(*tree, name).ns > 0) edit.set(group_path(name), group::ResetGeneration, generation);
+  }
   for (const auto& name : tree->children("resources")) edit.unset(resource_path(name), resource::KeyOffset);
   // The replica or backup may be older than the last record of a mirror.
   for (const auto& name : tree->children("resources")) {

@@ -6,8 +6,8 @@
 
 namespace holdfast::core {
 
-// Returns `source` with the nodes, the revoked certificates and the next node id of `replica`, if that is
-// newer. `replica` may be null. Adds a line to `notes` for each resource that loses all its possible owners.
+// Returns `source` with the facts about machines from `replica`, if that is newer: nodes, revoked certificates,
+// the functional level, and resources that may still run. `replica` may be null. Adds warnings to `notes`.
 // Fails if `self` would not be a member.
 Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const disk::Checkpoint* replica,
                                               NodeId self, std::vector<std::string>* notes);
