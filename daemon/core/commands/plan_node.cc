@@ -376,7 +376,8 @@ Status Planner::node_evict() {
   const std::string fingerprint = tree_.get(node.key, node::Fingerprint);
   const std::string former =
       "revoked/" + (valid_component(fingerprint) ? fingerprint : "node-" + std::to_string(node.id.value));
-  if (valid_component(fingerprint) || !places.empty()) edit_.set(former, revoked::Node, node.name);
+  if (valid_component(fingerprint) || !places.empty() || last_evictions(tree_).contains(node.name))
+    edit_.set(former, revoked::Node, node.name);
   if (!places.empty()) edit_.set(former, revoked::WasIn, places);
   // Open sessions may use an earlier certificate.
   for (const auto& older : tree_.get(node.key, node::FormerFingerprints))

@@ -7,6 +7,7 @@
 #include "model/configuration/deleted_objects.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
+#include "model/state/nodes.h"
 
 namespace holdfast::core {
 namespace {
@@ -101,6 +102,14 @@ Configuration configuration_after_undo(const Tree& tree, const api::Apply& undo)
       return filter.is_lost(resource_path(other)) &&
              (provider == wanted.resources.end() || group_in(provider->second) != own);
     });
+  const auto is_evicted = [&](const std::string& node) { return node_named(tree, node).is_none(); };
+  for (auto& [name, settings] : wanted.groups) remove_names(group::PreferredOwners, &settings, is_evicted);
+  // An empty list would allow every node.
+  for (auto& [name, settings] : wanted.resources)
+    if (const auto owners = settings.find(resource::PossibleOwners.name);
+        owners != settings.end() &&
+        !std::all_of(owners->second.list().items().begin(), owners->second.list().items().end(), is_evicted))
+      remove_names(resource::PossibleOwners, &settings, is_evicted);
   return wanted;
 }
 
