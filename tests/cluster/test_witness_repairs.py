@@ -191,3 +191,12 @@ def test_an_outside_witness_that_misses_the_first_timeout_is_added():
         wait_for("the quorum owner gives up a connection", lambda: outside.host.exec("ss", "-Htn", "state", "close-wait").stdout)
         outside.thaw()
         added.result()
+
+
+def test_the_ca_is_replaced_without_the_witness_of_an_evicted_node(trio):
+    c, n1, n2, n3 = trio
+    n3.power_loss()
+    c.wait_members([n1, n2])
+    local(n1, "node", "evict", "n3")
+    local(n1, "--wait", "60", "cluster", "authority", "--replace")
+    assert "NextAuthority" not in n1.json("db", "get", "cluster")

@@ -5,6 +5,7 @@
 #include "journal/journal.h"
 #include "model/lun/lineage.h"
 #include "model/properties/fields.h"
+#include "model/state/nodes.h"
 #include "witness/client/connection.h"
 
 namespace holdfast {
@@ -14,12 +15,16 @@ constexpr Duration trust_timeout = Duration::seconds(5);
 // A witness that was set up again has forgotten the revoked certificates.
 constexpr Duration trust_repeat_interval = Duration::seconds(60);
 
+// Omits the witnesses of evicted nodes, which would block a CA replacement.
 std::set<std::string> file_witnesses_of(const core::Tree& tree) {
   using namespace core::cluster;
   std::set<std::string> devices{tree.get("cluster", QuorumDevice), tree.get("cluster", QuorumReplaceBy)};
   for (const auto& list : {Witnesses, WantedWitnesses})
     for (const auto& device : tree.get("cluster", list)) devices.insert(device);
-  std::erase_if(devices, [](const auto& device) { return !is_file_witness(device); });
+  std::erase_if(devices, [&](const auto& device) {
+    const std::string host(node_of_witness(device));
+    return !is_file_witness(device) || (!host.empty() && core::node_named(tree, host).is_none());
+  });
   return devices;
 }
 

@@ -141,7 +141,6 @@ int backup_restore(Context& c, const RestoreOptions& o) {
   FileRestore files(c, *client, *backup, o);
   ApplyOptions back = o.apply;
   back.stored = true;
-  std::set<std::string> shown;
   const auto plan = [&](const core::Tree& present) -> Result<api::Apply> {
     HOLDFAST_TRY(auto wanted, o.group.empty() ? Result<core::Configuration>(then)
                                               : core::with_group_of(then, o.group, {}));
@@ -152,8 +151,7 @@ int backup_restore(Context& c, const RestoreOptions& o) {
       HOLDFAST_TRY(wanted, core::with_group_of(wanted, o.group, core::configuration_of(present)));
     }
     for (const auto& warning : warnings)
-      if (!warning.empty() && shown.insert(warning).second)
-        c.err << "holdfast: " << in_one_line(warning) << "\n";
+      if (!warning.empty()) print_warning(c, warning);
     HOLDFAST_TRY(auto changes, plan_changes(present, std::move(wanted), back));
     files.hold_back(&changes);
     RETURN_IF_ERROR(files.check_undo(present));
