@@ -4,7 +4,10 @@
 
 #include "base/crc32c.h"
 #include "core/commands/tests/test_cluster.h"
+#include "model/configuration/rebuild.h"
+#include "model/fencing/resets.h"
 #include "model/lun/store.h"
+#include "model/properties/fields.h"
 
 namespace holdfast::core {
 namespace {
@@ -75,6 +78,26 @@ TEST(Backup, NodesGetOtherNames) {
   EXPECT_EQ(display(then.cluster["FenceOptions"]), display(list_value({"ip=::1", "db1:plug=1"})));
   EXPECT_EQ(display(then.groups["web"]["PreferredOwners"]), "db1");
   EXPECT_EQ(display(then.resources["disk"]["PossibleOwners"]), "db1");
+}
+
+TEST(Backup, ARebuildKeepsTheLevelAndTheResetPromisesOfTheReplica) {
+  Tree tree = small_cluster();
+  tree.apply(Edit()
+                 .set("cluster", cluster::FunctionalLevel, 5)
+                 .set("groups/web", group::Owner, 3)
+                 .set("groups/web", group::Generation, 9)
+                 .set("groups/web", group::ResetGeneration, 9)
+                 .set("groups/web", group::ResetTimeout, 60)
+                 .done(),
+             Sequence{99});
+  disk::Checkpoint replica;
+  replica.set_sequence(99);
+  *replica.mutable_tree() = tree.to_proto();
+  std::vector<std::string> notes;
+  ASSERT_TRUE(tree.load(with_current_members(sample().state(), &replica, NodeId{1}, &notes).value().tree()));
+  prepare_rebuilt_database({}, 1000, Sequence{7}, &tree);
+  EXPECT_EQ(tree.get("cluster", cluster::FunctionalLevel), 5U);
+  EXPECT_EQ(groups_promised_by(tree, NodeId{3}), std::vector<std::string>{"web"});
 }
 
 TEST(Backup, OneGroupComesBackAlone) {
