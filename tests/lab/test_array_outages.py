@@ -3,12 +3,12 @@ import json
 import time
 
 import pytest
+from first_cluster import ADDRESS, UNIT, admit_client
 from holdfast_lab import config
 from holdfast_lab.cluster import Client, LabCluster
 from manual import MANUAL_CLUSTER, MANUAL_SETUP, PINGS, Reader
 
 LAB = {"nodes": 2, "servers": True, "storage_nets": ("front", "back"), "luns": (64, 512), "node_memory": 1536}
-UNIT = f"postgresql@{config.POSTGRESQL}-main"
 GUIDES = (
     ("first-cluster.md", (PINGS,)),
     (MANUAL_SETUP, MANUAL_CLUSTER),
@@ -29,12 +29,9 @@ def cluster(lab, deb):
             reader.follow(page, section)
             if section == "Create the cluster":  # On a busy host, frequent heartbeats leave an emulated machine no time for its services.
                 lab.nodes[0].check("holdfast cluster set HeartbeatIntervalMs=250", timeout=60)
-    for node in lab.nodes:  # The client has no password.
-        node.check(f"sed -i '1i host all postgres 10.77.1.0/24 trust' /etc/postgresql/{config.POSTGRESQL}/main/pg_hba.conf")
     made = LabCluster(lab)
-    made.address = "10.77.1.80"
-    owner(made).check(f"systemctl reload {UNIT} && su - postgres -c \"psql -c 'CREATE TABLE records (number bigint PRIMARY KEY, data text)'\"", timeout=120)
-    lab.each(lambda node: node.check("sync -f /", timeout=120))
+    made.address = ADDRESS
+    admit_client(lab, owner(made))
     return made
 
 

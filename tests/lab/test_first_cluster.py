@@ -1,13 +1,12 @@
 """Follows the first-cluster guide, and then cuts the power while a client writes through the virtual IP."""
 import re
 
+from first_cluster import GUIDE, MACHINES, SECTIONS, follow_first_cluster
 from holdfast_lab import config
-from manual import PINGS, QUESTION, Reader, steps
-from setup_result import SERVERS, check_cluster, prepare_servers
+from manual import QUESTION, steps
+from setup_result import check_cluster
 
-LAB = {**SERVERS, "nodes": 2, "luns": (64, 512)}
-GUIDE = "first-cluster.md"
-SECTIONS = ("Create the cluster", "Protect the database")
+LAB = MACHINES
 PSQL = f"PGPASSWORD=secret PGCONNECT_TIMEOUT=10 timeout 60 /usr/lib/postgresql/{config.POSTGRESQL}/bin/psql -h 10.77.1.80 -U app -Atc"
 WRITER = f'n=0; while sleep 1; do n=$((n + 1)); {PSQL} "INSERT INTO rows VALUES ($n)" && echo $n >>/root/committed; done'
 
@@ -27,12 +26,7 @@ def wait_for_commits(client):
 
 def test_a_client_writes_across_a_power_cut(lab):
     n1, n2 = lab.nodes
-    prepare_servers(lab, lab.nodes)
-    reader = Reader(lab)
-    reader.follow("postgresql.md", "Prepare the nodes")
-    for section in (PINGS, *SECTIONS):
-        reader.follow(GUIDE, section)
-    check_cluster(lab, ["n1", "n2"])
+    reader = follow_first_cluster(lab)
 
     n2.check(f"{PSQL} 'CREATE TABLE rows (number int)' && touch /root/committed", timeout=120)
     n2.put("/root/writer", WRITER)
