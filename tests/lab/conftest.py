@@ -7,6 +7,7 @@ test fails or is slow, consoles, journals and states of all machines are saved b
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import shutil
@@ -80,13 +81,17 @@ def lab_options(request: pytest.FixtureRequest) -> dict[str, Any]:
 
 @pytest.fixture(scope="module")
 def lab(request: pytest.FixtureRequest, lab_options: dict[str, Any]) -> Iterator[Lab]:
-    """A booted lab as the module's LAB says; "product": True lays the build under test over the nodes."""
+    """A booted lab as the module's LAB says; "product": True lays the build under test over the nodes.
+
+    With "keep", the lab outlives pytest, and the next run with the same "name" uses it again.
+    """
     wanted = dict(lab_options)
     if wanted.get("product") is True:
         wanted["product"] = request.getfixturevalue("product")
         if wanted["product"] is None:
             pytest.skip("no build to install (HOLDFAST_BUILD or HOLDFAST_STAGE)")
-    with Lab(**wanted) as made:
+    made = Lab.attach(wanted["name"]) if wanted.get("name") in Lab.running() else Lab(**wanted)
+    with contextlib.nullcontext() if wanted.get("keep") else made:
         try:
             made.start()
         except BaseException:
