@@ -20,11 +20,20 @@ POLLED = ("holdfast node list", "holdfast group list", "holdfast cluster check",
 UNITS = {"postgresql": "postgresql", "mariadb-server": "mariadb", "nginx": "nginx", "multipath-tools": "multipathd", "nfs-kernel-server": "nfs-server"}
 
 
+def read_guide(page, section=""):
+    text = (config.REPOSITORY / "docs/guides" / page).read_text().replace("\\\n", "")
+    return text.partition(f"\n## {section}\n")[2].partition("\n## ")[0] if section else text
+
+
+def inline_commands(page, section):
+    """Maps the number of each step to its first code span, or to None. This suits a section without console blocks."""
+    found = re.findall(r"^(\d+)\. [^`\n]*(?:`([^`]+)`)?", read_guide(page, section), re.MULTILINE)
+    return {int(number): command or None for number, command in found}
+
+
 def steps(page, section=""):
     """Yields the prompt, the command and the expected lines of each step of the page, or of one section."""
-    text = (config.REPOSITORY / "docs/guides" / page).read_text().replace("\\\n", "")
-    if section:
-        text = text.partition(f"\n## {section}\n")[2].partition("\n## ")[0]
+    text = read_guide(page, section)
     text = text.replace("192.0.2.", "10.77.1.").replace("198.51.100.", "10.77.2.").replace("headers-amd64", "headers-cloud-amd64")
     text = re.sub(r"\b15\b", str(config.POSTGRESQL), text)
     for block in re.findall(r"```console\n(.*?)```", text, re.DOTALL):

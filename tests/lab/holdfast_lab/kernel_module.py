@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import re
 import shutil
 import tempfile
@@ -82,6 +83,15 @@ def build_released(version: str, commit: str) -> bytes:
         config.tool("git", "archive", "-o", f"{work}/kmod.tar", commit, "kmod", cwd=config.REPOSITORY)
         config.tool("tar", "-xf", "kmod.tar", cwd=Path(work))
         return _make(headers(version), sources=Path(work) / "kmod")
+
+
+@functools.cache
+def build_packaged(version: str, package: Path) -> bytes:
+    """Builds the module for this kernel from the sources that a Debian package gives to DKMS."""
+    with tempfile.TemporaryDirectory() as work:
+        config.tool("dpkg-deb", "-x", package, work)
+        (sources,) = Path(work).glob("usr/src/holdfast-*")
+        return _make(headers(version), sources=sources)
 
 
 def _suite_root(suite: str) -> Path:
