@@ -91,7 +91,7 @@ class Machine:
         self._log_path = state / f"{spec.name}.qemu"
         self._run_dir = run
         self._lab_created_at = (run / "lab.json").stat().st_mtime
-        self._clock_divisor: int = 1 if accel == "kvm" else json.loads((run / "lab.json").read_text())["clock_divisor"]
+        self.clock_divisor: int = 1 if accel == "kvm" else json.loads((run / "lab.json").read_text())["clock_divisor"]
         self._process = Process(run / f"{spec.name}.pid")
         self._ports = [run / f"{spec.name}.a{n}" for n in range(AGENT_PORTS)]
         self._agent = Agent(self._ports)
@@ -150,7 +150,7 @@ class Machine:
                 "-netdev", f"tap,id=net-{nic.net},ifname={nic.tap},script=no,downscript=no,vhost=off",
                 "-device", f"virtio-net-pci,id=nic-{nic.net},netdev=net-{nic.net},mac={nic.mac},romfile=",
             ]  # fmt: skip
-        return self.network.enter(accelerator.clock_prefix(self._clock_divisor, self._lab_created_at) + argv)
+        return self.network.enter(accelerator.clock_prefix(self.clock_divisor, self._lab_created_at) + argv)
 
     @property
     def running(self) -> bool:
@@ -227,7 +227,7 @@ class Machine:
         Raises CommandTimeout when it had to be killed, CommandFailed when `check` is set and it failed.
         """
         text = command if isinstance(command, str) else shlex.join(command)
-        limit = patient(timeout) * self._clock_divisor
+        limit = patient(timeout) * self.clock_divisor
         with self._agent.port(limit, emergency) as port:
             rc, out, err = port.run(text, limit, stdin, on_output)
         result = Result(rc, out.decode(errors="replace"), err.decode(errors="replace"))
@@ -398,7 +398,7 @@ class Machine:
                 raise CommandFailed(f"{command!r}: {result.rc} {result.out[-500:]}{result.err[-500:]}")
             return result
 
-        return wait_for(f"{self.name}: {what}", tried, timeout * self._clock_divisor, interval).out
+        return wait_for(f"{self.name}: {what}", tried, timeout * self.clock_divisor, interval).out
 
     def close(self) -> None:
         self._process.kill()
