@@ -65,8 +65,7 @@ def install_release(node, package: Path) -> None:
 
 def install_upgrade(cluster, node, package: Path) -> None:
     """Follows steps 1 to 3."""
-    has_short_status = node.check("dpkg-query -W -f '${Version}' holdfast") not in ("0.1.0", "0.2.0")
-    node.check(STEPS[1] if has_short_status else "holdfast cluster status", timeout=60)
+    node.check(STEPS[1], timeout=60)
     assert {listed["state_text"] for listed in cluster.status(node)["nodes"]} == {"Up"}
     node.put(f"/root/{package.name}", package)
     Reader(cluster.lab).apt(node, re.sub(r"[^/ ]+\.deb", package.name, STEPS[2]))
@@ -78,11 +77,12 @@ def install_upgrade(cluster, node, package: Path) -> None:
 
 def activate_upgrade(cluster, node, package: Path) -> None:
     """Follows steps 4 to 8. Steps 7 and 9 do not apply, because these releases have no file witnesses."""
+    version = config.tool("dpkg-deb", "-f", package, "Version").strip()
     for number in (4, 5, 6):
         node.check(STEPS[number], timeout=180)
     cluster.wait_all()
-    Reader(cluster.lab).step(node, STEPS[8], [f"{node.name} ... Up ..."])
-    assert cluster.status(node)["software"].split()[0] == config.tool("dpkg-deb", "-f", package, "Version").strip()
+    Reader(cluster.lab).step(node, STEPS[8].replace("NODE", node.name), ["...Up...", f"...{version}..."])
+    assert cluster.status(node)["software"].split()[0] == version
     assert node.check("readlink /proc/$(systemctl show -P MainPID holdfastd)/exe").strip() == "/usr/sbin/holdfastd"
     assert runs_module_of(node, package)
 
