@@ -90,6 +90,7 @@ class Executor {
     std::string claim;     // The object that it uses. Empty if there is none, or after an adoption.
     std::optional<failover::StartSettings> settings;  // Unknown after an adoption.
     uint64_t survivor_request = 0;                    // The SurvivorRequestedAt that it grants.
+    bool is_revoked = false;                          // A relation has begun to stop its group.
   };
   struct Outage {                  // of a disk, or of the disks below a resource
     Instant since;                 // Never, unless the resource is a disk that does not answer.
@@ -193,7 +194,8 @@ class Executor {
 
   // executor_relations.cc
   failover::RelationState& relation_state();
-  void apply_relations(GroupRun& run, Instant now);
+  bool stops_for_relation(const GroupRun& run);
+  void apply_relations(GroupRun& run);
   bool runs_here(const std::string& group) const;
   bool has_classmate(const failover::GroupFacts& group, bool restarts_in_place) const;
   bool has_rival(const failover::GroupFacts& group) const;

@@ -43,12 +43,12 @@ Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector
         run.locals[i]->machine.is<Machine::Exhausted>() && failover::is_storage(resource.type) &&
         resource.other_half.empty() && !failover::is_unproven(host_.database(), resource.name))
       run.may_run = false;
-  if (dirty_groups_.relations().contains(group.name) && !relation_state().stop_cause(group.name).empty())
-    run.may_run = false;
+  run.awaits_dependents = dirty_groups_.relations().contains(group.name) && awaits_dependents(group, now);
+  if (stops_for_relation(run)) run.may_run = false;
   for (const ResourceFacts& resource : run.resources)
     run.goals.push_back(run.may_run && resource.persistent.value_or(group.persistent) &&
                         !failover::is_kept_down(host_.database(), group, resource.name));
-  apply_relations(run, now);
+  apply_relations(run);
   // No resource outlives holdfastd, and a move that has begun must finish.
   run.overrides_maintenance = is_stopping() || (group.moving() && !group.maintenance);
   if (std::none_of(run.locals.begin(), run.locals.end(),

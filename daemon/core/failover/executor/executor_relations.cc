@@ -27,10 +27,27 @@ bool Executor::runs_here(const std::string& group) const {
   });
 }
 
-void Executor::apply_relations(GroupRun& run, Instant now) {
+// A stop that has begun covers the whole group, even if its cause ends first. The next start then obeys R8.
+bool Executor::stops_for_relation(const GroupRun& run) {
+  const GroupFacts& group = run.group;
+  bool is_exempt = group.maintenance || !dirty_groups_.relations().contains(group.name);
+  for (size_t i = 0; i < run.locals.size(); ++i)
+    is_exempt = is_exempt || (run.resources[i].maintenance && active(*run.locals[i]));
+  const bool has_cause = !is_exempt && !relation_state().stop_cause(group.name).empty();
+  const bool begins = has_cause && (!run.awaits_dependents || relation_state().lacks_required(group));
+  bool stops = has_cause;
+  for (Local* local : run.locals) {
+    local->start.is_revoked = !is_exempt && active(*local) && (begins || local->start.is_revoked);
+    if (!local->start.is_revoked) continue;
+    local->started_here = false;
+    stops = true;
+  }
+  return stops;
+}
+
+void Executor::apply_relations(GroupRun& run) {
   const GroupFacts& group = run.group;
   if (!dirty_groups_.relations().contains(group.name)) return;
-  run.awaits_dependents = awaits_dependents(group, now);
   const bool may_start = relation_state().start_problem(group.name, host_.arriving()).empty();
   run.awaits_required = !may_start;
   const std::string path = group_path(group.name);

@@ -47,6 +47,14 @@ bool RelationState::serves(const GroupFacts& group) const {
   return any_online;
 }
 
+bool RelationState::lacks_required(const GroupFacts& group) const {
+  return std::ranges::any_of(tree_.get(group_path(group.name), group::Requires),
+                             [&](const std::string& name) {
+                               const GroupFacts other = read_group(tree_, group_on(tree_, name, group.owner));
+                               return !serves(other) && (other.failed || should_run(tree_, other.name));
+                             });
+}
+
 bool RelationState::will_stop(const std::string& group) {
   const GroupFacts facts = read_group(tree_, group);
   if (stops_its_groups(tree_, facts.owner)) return true;
@@ -58,7 +66,8 @@ bool RelationState::will_stop(const std::string& group) {
     const uint64_t request = restart_request(tree_, key);
     return request != 0 && request != key.get(resource::RestartDone) && !is_unproven(tree_, name);
   };
-  return wanted.empty() || std::ranges::any_of(wanted, restarts) || !stop_cause(group).empty();
+  return wanted.empty() || std::ranges::any_of(wanted, restarts) ||
+         (!stop_cause(group).empty() && running_in_maintenance(tree_, tree_.resources_of(group)).empty());
 }
 
 // Returns a predicate such as "has failed", or an empty string if the dependents may keep running.

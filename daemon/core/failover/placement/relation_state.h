@@ -24,6 +24,8 @@ class RelationState {
   const std::string& stop_cause(const std::string& group);
   // Like stop_cause(), but a stopped group also waits until each required group is completely online.
   std::string start_problem(const std::string& group, NodeSet arriving = {});
+  // True if a required group is down already, and not only about to stop.
+  bool lacks_required(const GroupFacts& group) const;
   // True if the owner is about to stop or restart the group. Its dependents then stop.
   bool will_stop(const std::string& group);
   // True if the group stops because of a failure, and so must not wait for its dependents.
