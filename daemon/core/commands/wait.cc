@@ -373,7 +373,11 @@ WaitResult judge_object(const Tree& tree, NodeSet members, const Wait& wait) {
 }  // namespace
 
 WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait) {
-  const WaitResult own = judge_object(tree, members, wait);
+  WaitResult own = judge_object(tree, members, wait);
+  if (own.kind == WaitResult::Kind::pending &&
+      (wait.kind == Wait::Kind::group_online || wait.kind == Wait::Kind::group_owner) &&
+      failover::read_group(tree, wait.object).maintenance)
+    own.why += ". The command takes effect when the maintenance of the group ends";
   return own.kind == WaitResult::Kind::reached ? others_run(tree, members, wait) : own;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/failover/placement/policy.h"
+#include "core/failover/placement/relation_state.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
 #include "model/state/supervised.h"
@@ -28,8 +29,7 @@ PlacementSnapshot::PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t
   }
   tree.visit_children("groups", [&](std::string_view name, const Tree::Key& key) {
     GroupHere group;
-    const NodeId moving{key.get(group::MoveTo)}, owner{key.get(group::Owner)};
-    group.at = moving.is_none() ? owner : moving;
+    group.at = failover::next_owner(tree, key, members);
     if (!members.contains(group.at)) group.at = {};
     group.counts = key.number(group::PersistentState) != 0 && !key.get(group::Failed) &&
                    key.find(group::InstanceOf) == nullptr;

@@ -92,8 +92,9 @@ bool is_running(const Tree& tree, const std::string& group, NodeSet members) {
 }
 
 bool takes_room(const Tree& tree, const std::string& group, NodeSet members) {
-  return tree.get(group_path(group), group::Failed) ? is_running(tree, group, members)
-                                                    : should_run(tree, group);
+  const GroupFacts facts = read_group(tree, group);
+  return facts.failed || facts.maintenance ? is_running(tree, group, members)
+                                           : !wanted_resources(tree, facts).empty();
 }
 
 // An owner of an earlier release would retry a Failed group beside a group of its class.

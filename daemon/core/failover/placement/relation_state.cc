@@ -17,10 +17,16 @@ bool cannot_be_stopped(const Tree& tree, const std::string& group, NodeSet membe
          !running_in_maintenance(tree, resources).empty();
 }
 
+NodeId next_owner(const Tree& tree, const Tree::Key& group, NodeSet members) {
+  const NodeId move_to{group.get(group::MoveTo)}, owner{group.get(group::Owner)};
+  const bool stays = move_to.is_none() || group.get(group::Maintenance) ||
+                     tree.get("cluster", cluster::Maintenance) ||
+                     (!members.contains(owner) && in_maintenance(tree, owner));
+  return stays ? owner : move_to;
+}
+
 NodeId RelationState::destination(const std::string& group) const {
-  const Tree::Key& key = tree_.key(group_path(relations_.placed_with(group)));
-  const NodeId move_to{key.get(group::MoveTo)};
-  return move_to.is_none() ? NodeId{key.get(group::Owner)} : move_to;
+  return next_owner(tree_, tree_.key(group_path(relations_.placed_with(group))), members_);
 }
 
 bool RelationState::occupies(const std::string& group, NodeId node) const {
@@ -58,7 +64,7 @@ bool RelationState::lacks_required(const GroupFacts& group) const {
 bool RelationState::will_stop(const std::string& group) {
   const GroupFacts facts = read_group(tree_, group);
   if (stops_its_groups(tree_, facts.owner)) return true;
-  if (facts.maintenance) return false;
+  if (facts.maintenance || !members_.contains(facts.owner)) return false;
   if (facts.moving() || facts.released() || facts.failover_wanted()) return true;
   const auto wanted = wanted_resources(tree_, facts);
   const auto restarts = [&](const std::string& name) {
