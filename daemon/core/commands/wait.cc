@@ -6,6 +6,7 @@
 #include "core/failover/placement/admission.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/scheduler/decision.h"
+#include "model/fencing/resets.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "model/relations/parallel.h"
@@ -94,6 +95,13 @@ WaitResult resource_offline(const Tree& tree, NodeSet members, const std::string
   if (state == ResourceState::failed && failed_to_stop(tree, name))
     return failed(state_text(tree, name, "may still be running"));
   const Tree::Key& group = tree.key(group_path(tree.get(key, resource::Group)));
+  if (const NodeId owner{group.get(group::Owner)}; !members.contains(owner)) {
+    for (const auto& note : failover::read_left(tree, name))
+      if (!failover::guarded(tree, failover::read_resource(tree, name)))
+        return failed(failover::left_text(tree, members, name, note));
+    if (auto wait = reset_wait_text(tree, tree.get(key, resource::Group)); !wait.empty())
+      return pending(std::move(wait));
+  }
   if (group.get(group::ReportRequested) && members.contains(NodeId{group.get(group::Owner)}))
     return pending(fmt::format("the owner has not reported the state of resource '{}' yet", name));
   if (at_rest(state)) return reached();
