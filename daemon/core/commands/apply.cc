@@ -4,6 +4,8 @@
 
 #include "core/commands/confirmation.h"
 #include "core/commands/planner.h"
+#include "core/failover/placement/policy.h"
+#include "core/failover/placement/relation_state.h"
 #include "model/configuration/deleted_objects.h"
 #include "model/configuration/expected.h"
 #include "model/properties/fields.h"
@@ -124,6 +126,18 @@ uint64_t newest_change(const Tree& tree) {
   return newest;
 }
 
+void remark_on_stops(const Tree& before, const Tree& after, const CommandContext& context,
+                     std::string* remark) {
+  const failover::Relations relations(after);
+  if (relations.empty()) return;
+  failover::RelationState state(after, relations, context.members, context.wall_time_ms);
+  for (const auto& group : after.children("groups"))
+    if (const std::string& cause = state.stop_cause(group);
+        !cause.empty() && failover::is_running(before, group, context.members) &&
+        !failover::cannot_be_stopped(after, group, context.members))
+      append_item(*remark, "; ", fmt::format("group '{}' stops, because {}", group, cause));
+}
+
 }  // namespace
 
 Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const CommandContext& asked) {
@@ -180,6 +194,7 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
     return fail(warnings.error().code, "Cannot apply the configuration: " + warnings.error().message, 0,
                 warnings.error().hint);
   if (!warnings->empty()) append_item(out.remark, "; ", *warnings);
+  remark_on_stops(tree, scratch, context, &out.remark);
   for (const auto& name : apply.awaiting_files())
     if (valid_component(name) && scratch.exists(resource_path(name)))
       update.add(Edit().set(resource_path(name), resource::AwaitsFiles, true).done());

@@ -173,7 +173,10 @@ Status Planner::remove_relations_to_group() {
 
 Status Planner::check_required_groups() {
   for (const auto& other : tree_.get(group_path(object_), group::Requires)) {
-    if (failover::should_run(tree_, other)) continue;
+    bool should_run = failover::should_run(tree_, other);
+    for (const NodeId node : context_.members)
+      should_run = should_run || failover::should_run(tree_, failover::group_on(tree_, other, node));
+    if (should_run) continue;
     const std::string cause = fmt::format("the required group '{}' is offline or has failed", other);
     if (!command_.force())
       return refuse(ErrorCode::busy, cause,

@@ -1,6 +1,7 @@
 // Commands that start resources beside a running or failed group. See model/state/supervised.h.
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
+#include "core/failover/placement/policy.h"
 #include "model/properties/fields.h"
 #include "model/state/storage_stack.h"
 
@@ -22,6 +23,8 @@ Status Planner::group_restart() {
 Status Planner::restart(const std::string& group, const std::vector<std::string>& resources) {
   RETURN_IF_ERROR(only_properties({}));
   const auto facts = failover::read_group(tree_, group);
+  const auto in_order = failover::wanted_resources(tree_, facts);
+  const std::set<std::string> wanted(in_order.begin(), in_order.end());
   if (facts.failed || !context_.members.contains(facts.owner) ||
       !failover::wanted_online(tree_, facts, resources))
     return refuse(ErrorCode::busy,
@@ -44,6 +47,9 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
     rely_on(group_path(group), name);
   for (const auto& name : resources) {
     if (!wanted_online(tree_, name)) continue;
+    plan_.wait.objects.push_back(name);
+    // The request would outlast this command while a provider is offline, and stop the dependent groups later.
+    if (!wanted.contains(name)) continue;
     const std::string path = resource_path(name);
     // The sequence number of the key's last change differs for each request.
     const uint64_t version = tree_.key(path).newest_below;
@@ -51,7 +57,6 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
     edit_.set(path, resource::RestartRequest, version + 1)
         .set(path, resource::RestartGeneration, facts.generation);
     forget_failure(name);
-    plan_.wait.objects.push_back(name);
   }
   wait_for(Wait::Kind::restarted, group);
   return {};
