@@ -204,7 +204,9 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
   if (state == GroupState::failed) {
     warn(status, warning::group_failed, {.group = name}, with_reason("group '" + name + "' failed", reason),
          next);
-  } else if (wanted && state == GroupState::offline && !resources.empty()) {
+  } else if (wanted && state == GroupState::offline &&
+             std::ranges::any_of(resources,
+                                 [&](const auto& resource) { return wanted_online(tree, resource); })) {
     warn(status, warning::group_offline, {.group = name},
          with_reason(fmt::format("group '{}' should be online, but is offline", name), reason), next);
   } else if (wanted && state == GroupState::partial_online) {

@@ -33,14 +33,20 @@ uint64_t own_incarnation(const api::Status& status) {
 
 // Adds the result of the failover to the alert of a lost node. Returns nothing while groups are still
 // starting, until the timeout.
-std::optional<Alert> with_failover(Alert alert, const std::set<std::string>& names, const GroupIndex& groups,
+std::optional<Alert> with_failover(Alert alert, const std::set<std::string>& names, const api::Status& status,
                                    Duration elapsed) {
+  const GroupIndex groups = index_groups(status);
+  std::set<std::string_view> incomplete;
+  for (const auto& resource : status.resources())
+    if (resource.state_text() != "Online" && !resource.offline_on_purpose())
+      incomplete.insert(resource.group());
   std::vector<std::string> lines, running;
   for (const auto& name : names) {
     const auto found = groups.find(name);
     if (found == groups.end()) continue;
     const api::GroupStatus& group = *found->second;
-    const std::string state = group.owner() == alert.object ? "Offline" : group.state_text();
+    std::string state = group.owner() == alert.object ? "Offline" : group.state_text();
+    if (state == "PartialOnline" && !incomplete.contains(name)) state = "Online";
     if (state != "Online" && state != "Failed" && elapsed < failover_timeout) return std::nullopt;
     if (state == "Online")
       running.push_back(fmt::format("{} runs on {}\n", name, group.owner()));
@@ -124,8 +130,8 @@ void Observer::track_losses(const api::Status& status, const Problems& problems,
     }
     const auto loss = losses_.find(node.name());
     if (loss == losses_.end() || loss->second.report) continue;
-    loss->second.report = with_failover(problem->second.alert, loss->second.groups, index_groups(status),
-                                        now - loss->second.since);
+    loss->second.report =
+        with_failover(problem->second.alert, loss->second.groups, status, now - loss->second.since);
   }
 }
 
