@@ -161,6 +161,7 @@ std::string UndisturbedRule::kind_of_stop(const Group& group) const {
 void UndisturbedRule::check_stop(const Group& group, const Resource& resource, int node) {
   if (causes.is_planned) check_stop_order(group, node);
   add_expired_agents(group, resource);
+  if (!causes.nodes.contains(node) && !is_concerned(resource)) expect_whole_restart(group, node);
   if (causes.nodes.contains(node) || is_concerned(&group) || is_concerned(resource)) return;
   // The stops that follow from this one would repeat the report.
   causes.is_everywhere = true;
@@ -199,7 +200,28 @@ void UndisturbedRule::check_start(const Group& group, int node) {
   }
 }
 
+// Call this when a program stops for a cause outside its own resource.
+void UndisturbedRule::expect_whole_restart(const Group& group, int node) {
+  const bool has_lost_required = std::ranges::any_of(group.required, [&](const std::string& name) {
+    const Group* required = services_.find_on(name, node);
+    return required != nullptr && causes.first_owners.contains(required->name) &&
+           causes.first_owners.at(required->name) != required->owner;
+  });
+  if (!has_lost_required || !causes.has_silent_node || group.is_exempt ||
+      causes.restarted_groups.contains(group.name))
+    return;
+  causes.restarted_groups.insert(group.name);
+  for (const Resource& one : group.resources)
+    if (one.sign == Resource::Sign::program && services_.runs(group, one, node))
+      causes.revoked_starts[{one.name, node}] = world_.machine(node).starts[one.name];
+}
+
 void UndisturbedRule::check_requirements(const Group& group, int node) const {
+  for (const Resource& one : group.resources)
+    if (const auto revoked = causes.revoked_starts.find({one.name, node});
+        revoked != causes.revoked_starts.end() && !causes.changes_relations && !causes.is_everywhere &&
+        services_.runs(group, one, node) && revoked->second == world_.machine(node).starts[one.name])
+      report_("Relations: a dependent restarts only partly", fmt::format("{} on node {}", one.name, node));
   for (const std::string& name : group.required) {
     const Group* required = services_.find_on(name, node);
     if (required == nullptr || required->resources.empty()) continue;

@@ -24,7 +24,10 @@ class UndisturbedRule {
     std::set<std::string> groups, resources;
     std::set<std::string> failed_resources;
     std::map<std::string, int> first_owners;  // by group
-    bool has_silent_node = false;             // A node may have failed without notifying the others.
+    // The start counts of programs that must stop because of Requires, by program and node.
+    std::map<std::pair<std::string, int>, int> revoked_starts;
+    std::set<std::string> restarted_groups;
+    bool has_silent_node = false;  // A node may have failed without notifying the others.
     bool has_failure_in_new_view = false;
     bool changes_relations = false;  // The relations need not hold yet.
     bool is_planned = false;         // The only event is a planned stop, so the order must be kept.
@@ -62,6 +65,7 @@ class UndisturbedRule {
   std::string kind_of_stop(const Group& group) const;
   void check_stop(const Group& group, const Resource& resource, int node);
   void check_stop_order(const Group& group, int node);
+  void expect_whole_restart(const Group& group, int node);
   void check_requirements(const Group& group, int node) const;
   void check_start(const Group& group, int node);
 

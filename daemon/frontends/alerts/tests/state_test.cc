@@ -98,6 +98,18 @@ TEST_F(StoryTest, AFailoverIsOneAlertWhenItHasEnded) {
   EXPECT_TRUE(back[0].over);
 }
 
+TEST_F(StoryTest, AGroupRunsWithoutAResourceThatIsOfflineOnPurpose) {
+  lose_n1();
+  take_over(0, "Online");
+  take_over(1, "PartialOnline");
+  auto* resource = status.add_resources();
+  resource->set_group(status.groups(1).name());
+  resource->set_state_text("Offline");
+  EXPECT_THAT(look(1), IsEmpty());
+  resource->set_offline_on_purpose(true);
+  EXPECT_THAT(look(2).at(0).subject, HasSubstr("its 2 groups run elsewhere"));
+}
+
 TEST_F(StoryTest, ReportsDownGroupsAfterAMinute) {
   lose_n1();
   take_over(0, "Online");

@@ -1,0 +1,154 @@
+"""Related groups whose starts, stops or moves are delayed."""
+import pytest
+from administration import create
+from hfcluster import Cluster, wait_for
+
+pytestmark = pytest.mark.long
+
+
+class Services:
+    """The verb of a service waits while the file NAME.VERB.waits exists, and fails while NAME.VERB.fails exists."""
+
+    def __init__(self, cluster):
+        self.folder, (self.n1, self.n2) = cluster.folder, cluster.nodes
+        self.script, self.log = self.folder / "service", self.folder / "order"
+        self.script.write_text(f"""#!/bin/sh
+cd {self.folder}; node=n$(ip -4 -br address show dev a | cut -d/ -f1 | cut -d. -f4)
+test $1 != stop || test -e $2.$node.runs || exit 0
+while test -e $2.$1.waits; do sleep 0.1; done
+test ! -e $2.$1.fails || exit 1
+case $1 in
+start) echo "start $2" >>order; touch $2.$node.runs;;
+stop) echo "stop $2" >>order; rm $2.$node.runs;;
+status) test -e $2.$node.runs || exit 3;;
+esac
+""")
+        self.script.chmod(0o755)
+
+    def run(self, line, check=True):
+        return self.n1.cli("--yes", *line.split(), check=check)
+
+    def add(self, group, node, properties="", **resources):
+        self.run(f"group create {group} PersistentState=0 {properties}")
+        for name, settings in (resources or {group: ""}).items():
+            create(self.n1, name, group, "script", f"Script={self.script}", f"Arguments={name}", *settings.split())
+        self.run(f"group online {group}" + (f" --node {node}" if node else ""))
+        self.log.write_text("")
+
+    def await_running(self, names):
+        wait_for(f"exactly {names} run", lambda: {path.stem for path in self.folder.glob("*.runs")} == set(names.split()), 30)
+
+    def order(self):
+        return self.log.read_text().splitlines()
+
+
+@pytest.fixture
+def s():
+    with Cluster(2) as cluster:
+        yield Services(cluster)
+
+
+def test_a_slow_dependent_restarts_completely_and_in_order(s):
+    s.add("db", "n2", base="", db="Dependencies=base")
+    s.add("app", "n1", "Requires=db", back="", front="Dependencies=back")
+    slow_stop, slow_start = s.folder / "front.stop.waits", s.folder / "db.start.waits"
+    slow_stop.touch()
+    slow_start.touch()
+    s.n2.power_loss()
+    for path in s.folder.glob("*.n2.runs"):
+        path.unlink()
+    s.await_running("base.n1 back.n1 front.n1")
+    wait_for("base is published", lambda: s.n1.json("db", "get", "resources/db").get("State") == 129)
+    slow_stop.unlink()
+    s.await_running("base.n1")
+    slow_start.unlink()
+    s.await_running("base.n1 db.n1 back.n1 front.n1")
+    assert s.order() == ["start base", "stop front", "stop back", "start db", "start back", "start front"]
+
+
+def test_a_follower_stays_until_the_postponed_move_begins(s):
+    s.add("db", "n1")
+    s.add("app", None, "SameNodeAs=db")
+    s.run("cluster maintenance group:db")
+    assert "maintenance" in s.run("--wait 3 group move db n2", False).stderr and not s.order()
+    s.run("cluster maintenance group:db --off")
+    s.await_running("db.n2 app.n2")
+
+
+def test_a_follower_returns_if_maintenance_interrupts_a_move(s):
+    s.add("db", "n1")
+    s.add("app", None, "SameNodeAs=db Requires=db")
+    (s.folder / "app.stop.waits").touch()
+    s.run("--wait 0 group move db n2")
+    s.run("cluster maintenance group:db")
+    (s.folder / "app.stop.waits").unlink()
+    wait_for("the follower restarts", lambda: s.order() == ["stop app", "start app"], 30)
+    s.await_running("db.n1 app.n1")
+
+
+def test_a_dependent_stays_while_node_maintenance_postpones_a_move(s):
+    s.add("db", "n2")
+    s.add("app", "n1", "Requires=db")
+    s.run("node maintenance n2 --for 10m")
+    s.n2.kill_service()
+    s.n1.cluster.wait_members([s.n1])
+    assert s.run("--wait 3 group move db n1", False).returncode != 0 and not s.order()
+
+
+def test_a_rival_stays_until_the_postponed_start_begins(s):
+    s.add("db", "n1")
+    s.run("group offline db")
+    s.add("test", "n1", "ApartFrom=db", test="PossibleOwners=n1")
+    s.run("cluster maintenance group:db")
+    assert s.run("--wait 3 group online db", False).returncode != 0 and not s.order()
+    s.run("cluster maintenance group:db --off")
+    s.await_running("db.n1")
+
+
+def test_a_dependent_with_a_resource_in_maintenance_stops_afterwards(s):
+    s.add("db", "n1")
+    s.add("app", "n2", "Requires=db", a="", b="")
+    s.run("cluster maintenance resource:a")
+    s.run("group offline db")
+    s.add("later", "n2")
+    s.await_running("a.n2 b.n2 later.n2")
+    s.run("cluster maintenance resource:a --off")
+    s.await_running("later.n2")
+
+
+def test_offline_fails_after_a_failed_stop_on_an_absent_node(s):
+    s.add("db", "n2")
+    (s.folder / "db.stop.fails").touch()
+    assert s.run("group move db n1", False).returncode != 0
+    s.n2.kill_service_and_monitors()
+    s.n1.cluster.wait_members([s.n1])
+    assert "may still run" in s.run("group offline db", False).stderr
+
+
+def test_a_restart_leaves_no_request_for_a_stopped_resource(s):
+    s.add("db", "n1", db="", x="", y="Dependencies=x")
+    s.run("resource offline x")
+    s.run("group restart db")
+    s.add("app", "n2", "Requires=db")
+    s.run("resource online x")
+    s.await_running("db.n1 x.n1 y.n1 app.n2")
+    assert s.order() == ["start x", "start y"]
+
+
+def test_one_instance_satisfies_group_online(s):
+    s.add("cache", None, "Parallel=1")
+    s.run("group offline cache")
+    s.run("group online cache@n2")
+    s.add("app", None, "Requires=cache")
+    s.await_running("cache.n2 app.n2")
+
+
+def test_a_rollback_names_the_groups_that_it_stops(s):
+    s.add("db", "n1")
+    s.add("app", "n2", "Requires=db")
+    sequence = s.n1.status()["quorum"]["last_sequence"]
+    s.run("group set app Requires=")
+    s.run("resource offline db")
+    assert "should be online" not in str(s.n1.status()["warnings"])
+    result = s.run(f"rollback {sequence}")
+    assert "group 'app' stops" in result.stdout + result.stderr
