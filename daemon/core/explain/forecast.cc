@@ -99,7 +99,13 @@ class ImaginedCluster {
     suppose_resets(tree_, now_.members, &edit);
     const failover::Relations relations(tree_);
     failover::RelationState related(tree_, relations, now_.members, wall_time_ms());
-    for (const auto& [name, resources] : failover::index_groups(tree_)) {
+    // A group that was wanted before the commands may already be starting, so it comes before its classmates.
+    auto names = tree_.children("groups");
+    std::stable_partition(names.begin(), names.end(), [&](const auto& name) {
+      return around_.tree.number(group_path(name), group::PersistentState) != 0;
+    });
+    for (const auto& name : names) {
+      const auto resources = tree_.resources_of(name);
       const auto group = failover::read_group(tree_, name);
       if (!group.exists || !now_.members.contains(group.owner)) continue;
       const std::string cause = group.maintenance ? "" : related.stop_cause(name);
