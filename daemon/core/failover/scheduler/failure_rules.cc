@@ -15,6 +15,9 @@
 namespace holdfast::core::rules {
 namespace {
 
+// A node that has joined needs two samples and a preflight to publish its readiness problems.
+constexpr Duration readiness_known_after = Duration::seconds(10);
+
 NodeSet nodes_in(const Subject& s, const NumberField& field) {
   return NodeSet(s.key.get(field));
 }
@@ -112,6 +115,17 @@ NodeSet members_not_ready(const Subject& s) {
         s.now.snapshot().connectivity(s.group.name, node).severity != 0)
       nodes.add(node);
   }
+  return nodes;
+}
+
+// The nodes that are too new to be worth the stop of a working service.
+NodeSet unchecked_nodes(Subject& s) {
+  NodeSet nodes;
+  for (const auto& [node, time] : s.now.available_for)
+    if (time < readiness_known_after && still_serves(s)) {
+      nodes.add(node);
+      s.check_after(readiness_known_after - time);
+    }
   return nodes;
 }
 
@@ -277,7 +291,8 @@ bool retry(Subject& s) {
   const NodeSet tried = nodes_in(s, group::TriedOn);
   if (((awaited & here) - members_not_ready(s)) == here)
     return retry_in_place(s, fmt::format(": node '{}' is ready for the group again", s.owner_name()));
-  if (const Admission admission = s.admit(MoveKind::retry, (node_ids(s.tree) - awaited) | tried | here)) {
+  if (const Admission admission =
+          s.admit(MoveKind::retry, (node_ids(s.tree) - awaited) | tried | here | unchecked_nodes(s))) {
     // The node counts as tried even if another group of the unit fails there first.
     set_nodes(s, group::TriedOn, tried | NodeSet::of(admission.to));
     set_nodes(s, group::RetriedOn, nodes_in(s, group::RetriedOn) | NodeSet::of(admission.to));

@@ -95,6 +95,33 @@ TEST_F(Decisions, TimedRetriesDoubleUpToAnHour) {
   }
 }
 
+TEST_F(Decisions, AWorkingServiceWaitsForTheReadinessOfANewMember) {
+  add_resource("db", "g");
+  members = NodeSet(0b001);
+  EXPECT_EQ(play_failures(), 0);
+  const auto after = [&](int seconds) {
+    return decide(
+        Situation({tree, NodeSet(0b011), wall_ms, {}, {}, {{NodeId{2}, Duration::seconds(seconds)}}}), "g");
+  };
+  EXPECT_TRUE(after(1).destinations.empty());
+  EXPECT_EQ(after(1).again_after, Duration::seconds(9));
+  EXPECT_EQ(after(10).destinations.at("g"), NodeId{2});
+}
+
+TEST_F(Decisions, AGroupWithoutStorageGoesToANodeThatLacksOnlyAProgram) {
+  add_resource("disk", "g");
+  commit(Edit()
+             .set("resources/disk", resource::Type, "physical-disk")
+             .set("nodes/1", node::Unreachable, Items{"disk"}));
+  broken = [](NodeId node) { return node == NodeId{1} ? "disk" : "g"; };
+  set_ready(2, false);
+  commit(Edit().set("groups/g", group::FailoverCount, 2).set("groups/g", group::FailoverSince, wall_ms));
+  members = NodeSet(0b011);
+  EXPECT_EQ(play_failures(), 1);
+  wall_ms += 3'600'000;
+  EXPECT_EQ(play_failures(), 0);
+}
+
 TEST_F(Decisions, NeverBlocksEveryRetry) {
   commit(Edit().set("resources/g", resource::RetryPeriodOnFailure, infinite));
   members = NodeSet(0b001);
