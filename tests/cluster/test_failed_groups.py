@@ -133,6 +133,7 @@ def test_a_pause_of_the_array_uses_no_restart_and_no_failover(limit):
         c.target.freeze()
         time.sleep(60)
         assert programs.find("db") == (before if limit == "300s" else None)
+        wait_for("the status shows the outage", lambda: n1.status()["health"]["services"][0]["state"] == "down")
         c.target.thaw()
         programs.await_nodes(60, db="n1")
         wait_for("the group is online", lambda: c.group_online("shop", n1) == "n1", 30)

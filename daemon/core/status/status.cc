@@ -201,7 +201,18 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
   std::string key = group_path(name);
   bool wanted = tree.number(key, group::PersistentState) != 0;
   const std::string next = "Show the details with: holdfast why group " + shell_word(name);
-  if (state == GroupState::failed) {
+  const auto lost_disk = std::ranges::find_if(resources, [&](const std::string& resource) {
+    return state == GroupState::pending &&
+           resource_state(tree, resource, members) == ResourceState::online_pending &&
+           !published_value(tree.get(resource_path(resource), resource::Published),
+                            published_name::unreachable)
+                .empty();
+  });
+  if (lost_disk != resources.end()) {
+    warn(status, warning::group_offline, {.group = name},
+         fmt::format("group '{}' is stopped until the disk of '{}' answers again", name, *lost_disk),
+         "Check the array and its network. The group then starts by itself");
+  } else if (state == GroupState::failed) {
     warn(status, warning::group_failed, {.group = name}, with_reason("group '" + name + "' failed", reason),
          next);
   } else if (wanted && state == GroupState::offline &&

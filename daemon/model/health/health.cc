@@ -131,6 +131,8 @@ class Assessor {
           first_of({own(warning::stop_failed), own(warning::resource_failed), own(warning::group_failed)}));
     if (group_.state_text() == "Pending" || !group_.moving_to().empty()) {
       if (own(warning::stop_failed) != nullptr) return down(blocker);
+      if (group_.state_text() == "Pending" && own(warning::group_offline) != nullptr)
+        return down(own(warning::group_offline));
       return Assessment{ServiceState::changing, blocker, current_step(),
                         "Follow the progress with: holdfast watch"};
     }

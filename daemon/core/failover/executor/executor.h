@@ -213,6 +213,7 @@ class Executor {
   // executor_outage.cc
   void follow_outages(const GroupRun& run, Instant now);
   void follow_disk_outage(const std::string& disk, Local& local, Instant now);
+  static std::vector<std::string> published_of(const Local& local);
   bool is_outage_shared(const std::string& disk) const;
 
   // executor_guard.cc

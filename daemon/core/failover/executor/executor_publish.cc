@@ -104,7 +104,7 @@ void Executor::refresh(const std::string& name, Local& local) {
 
 void Executor::visit_states(const StateVisitor& visit) const {
   for (const auto& [name, local] : locals_)
-    visit(name, local.machine.visible_state(), local.machine.message(), local.machine.published());
+    visit(name, local.machine.visible_state(), local.machine.message(), published_of(local));
 }
 
 namespace {
@@ -136,7 +136,8 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
     const bool online = Executor::online(local);
     const bool same_message =
         local.machine.message().empty() || key.get(resource::Message) == local.machine.message();
-    const bool same_published = !online || key.get(resource::Published) == local.machine.published();
+    const auto published = published_of(local);
+    const bool same_published = (!online && published.empty()) || key.get(resource::Published) == published;
     const uint64_t restarts = local.machine.failures();
     const bool same_restarts = (current ? key.get(resource::Restarts) : 0) == restarts;
     // This is stored so that the next owner knows it. An administrator's setting takes precedence.
@@ -160,8 +161,8 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
                static_cast<uint64_t>((local.machine.online_since() - local.start.ordered_at).ms()));
     if (online && local.machine.chosen().empty() && key.find(resource::Chosen) != nullptr)
       edit.set(path, resource::Chosen, std::string());
-    if (online && !local.machine.published().empty())
-      edit.set(path, resource::Published, local.machine.published());
+    if (!published.empty())
+      edit.set(path, resource::Published, published);
     else if (key.find(resource::Published) && !outlives_it(key))
       edit.unset(path, resource::Published);
     append_item(what, ", ", name);
