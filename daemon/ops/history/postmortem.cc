@@ -76,7 +76,12 @@ class Story {
     out_.counted_from = "the change of its owner";
     out_.first_cause = out_.reason;
     size_t first = owner_, removed = SIZE_MAX;
-    for (; first > 0 && events_[first - 1].time_us >= placed - before_max; --first)
+    const auto is_earlier_move = [&](const Noted& event) {
+      return event.kind == "GROUP_OWNER" && event.object == out_.group && event.value == out_.from;
+    };
+    for (; first > 0 && events_[first - 1].time_us >= placed - before_max &&
+           !is_earlier_move(events_[first - 1]);
+         --first)
       if (removed == SIZE_MAX && events_[first - 1].kind == "NODE_REMOVED" &&
           events_[first - 1].object == out_.from)
         removed = first - 1;

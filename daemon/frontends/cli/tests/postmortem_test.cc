@@ -73,6 +73,15 @@ TEST(Postmortem, AFailedResourceIsACauseOfItsOwn) {
   EXPECT_EQ(found[0].counted_from, "the failure of fs");
 }
 
+TEST(Postmortem, AMoveDoesNotInheritTheCauseOfAnEarlierMove) {
+  const auto found =
+      find_failovers({{5'000'000, "n1", "RESOURCE_STATE", "fs", "", "Failed", "the disk is gone"},
+                      {5'100'000, "n2", "GROUP_OWNER", "web", "n1", "n2", "fs failed"},
+                      {9'000'000, "n2", "GROUP_OWNER", "web", "n2", "n1", "moved"}},
+                     known);
+  EXPECT_EQ(std::ranges::count(found, "moved", &Failover::first_cause), 1);
+}
+
 TEST(Postmortem, ARestartLaterIsNoPartOfIt) {
   auto events = power_loss();
   events.push_back({400'000'000, "n2", "RESOURCE_STATE", "disk", "Failed", "Online", "restarted"});
