@@ -163,6 +163,10 @@ Result<TlsClient> TlsClient::connect(const std::string& address, std::string_vie
   }
 }
 
+Status TlsClient::probe(const std::string& address, Instant deadline) {
+  return Connection(address).connect_tcp(deadline);
+}
+
 std::vector<std::string> TlsClient::chain() const {
   std::vector<std::string> out;
   STACK_OF(X509)* chain = SSL_get_peer_cert_chain(connection_->ssl.get());

@@ -22,6 +22,8 @@ class TlsClient {
   // does not know `protocol`), connection_lost.
   static Result<TlsClient> connect(const std::string& address, std::string_view protocol, const KeyPair* own,
                                    Instant deadline);
+  // Opens and closes a TCP connection, without TLS.
+  static Status probe(const std::string& address, Instant deadline);
   TlsClient(TlsClient&&) noexcept;
   TlsClient& operator=(TlsClient&&) noexcept;
   ~TlsClient();

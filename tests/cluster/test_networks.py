@@ -4,6 +4,7 @@ import json
 import pytest
 from hfcluster import Cluster, ip_in, wait_for
 from scenario import make_group, online_on
+from witnesses import WitnessCluster, set_witnesses
 
 
 def addresses(cluster, prefix):
@@ -160,3 +161,17 @@ def test_a_refused_replacement_keeps_the_node():
         assert "no address on network 'b'" in refused(n1, "--config", str(n1.config), "node", "replace", "n2", "--address", "a=10.99.1.2", "--yes")
         n2.start()
         c.wait_members(c.nodes)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("port", ["7420", "7422"])
+def test_a_network_with_a_blocked_tcp_port_does_not_count(port):
+    with WitnessCluster(3) as c:
+        n1 = c.nodes[0]
+        set_witnesses(n1, "node:n1", "node:n2", "node:n3")
+        c.nodes[2].exec("nft", "add table inet firewall; add chain inet firewall input { type filter hook input priority 0; }; "
+                               f"add rule inet firewall input ip daddr != 10.99.1.0/24 tcp dport {port} drop")
+        assert f"10.99.2.3:{port}" in refused(n1, "network", "remove", "a")
+        add_subnet(c.nodes, "a", "10.98.1")
+        assert f"10.98.1.3:{port}" in refused(n1, "network", "set", "a", *addresses(c, "10.98.1"))
+        assert "10.98.1" not in n1.cli("network", "list").stdout

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "base/time/clock.h"
+#include "base/witness_name.h"
 #include "holdfast/named.h"
 #include "model/configuration/expected.h"
 #include "model/properties/fields.h"
@@ -16,6 +17,8 @@
 #include "ops/session/output.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
+#include "pki/tls_client.h"
+#include "witness/protocol/protocol.h"
 
 namespace holdfast::cli {
 namespace {
@@ -110,17 +113,43 @@ class NetworkChange {
     return status;
   }
 
-  bool has_other_network(const api::Status& status) const {
+  // Heartbeats use UDP, so a network can be up while a firewall blocks the updates or the witnesses.
+  Status probe_tcp(const api::Status& status, const std::string& network) {
+    HOLDFAST_TRY(const auto nodes, read_database(client_, "nodes"));
+    for (const auto& [name, address] : addresses_on(status, network)) {
+      const api::NodeStatus& node = *client::find_named(status.nodes(), name);
+      if (node.state_text() == "Down" || node.id() == status.node_id()) continue;
+      std::vector ports{static_cast<uint16_t>(
+          nodes.number(core::node_path(NodeId{node.id()}), core::node::Port, default_port))};
+      for (const auto& member : status.quorum().witnesses())
+        if (node_of_witness(member.device()) == name && member.state() == "current")
+          ports.push_back(witness::witness_port);
+      for (const uint16_t port : ports)
+        RETURN_IF_ERROR(pki::TlsClient::probe(host_port(address, port), uptime_now() + network_trial));
+    }
+    return {};
+  }
+
+  // May set `problem_` if the result is false.
+  bool is_usable(const api::Status& status, const api::NetworkStatus& network) {
+    if (network.state() != "up") return false;
+    const Status probed = probe_tcp(status, network.name());
+    problem_ = probed ? "" : probed.error().text();
+    return probed.has_value();
+  }
+
+  bool has_other_network(const api::Status& status) {
     return std::ranges::any_of(status.networks(), [&](const api::NetworkStatus& network) {
-      return network.name() != options_.name && network.state() == "up";
+      return network.name() != options_.name && is_usable(status, network);
     });
   }
 
   tl::unexpected<Error> no_other_network(const char* action) const {
-    return fail(
-        ErrorCode::busy,
-        fmt::format("Cannot {} network '{}': no other network reaches all nodes", action, options_.name), 0,
-        "Add or repair another network first. Show the networks with: holdfast network list");
+    return fail(ErrorCode::busy,
+                with_reason(fmt::format("Cannot {} network '{}': no other network reaches all nodes", action,
+                                        options_.name),
+                            problem_),
+                0, "Add or repair another network first. Show the networks with: holdfast network list");
   }
 
   Result<api::Response> add_and_try(const std::string& network, const NodeAddresses& addresses) {
@@ -171,8 +200,8 @@ class NetworkChange {
       if (network == nullptr)
         return fail(ErrorCode::conflict,
                     fmt::format("Cannot test network '{}': another command removed it", name));
-      if (network->state() == "up") return true;
       problem_ = describe_problem(status, *network);
+      if (is_usable(status, *network)) return true;
       if (uptime_now() > settled + network_trial) return false;
     }
   }
