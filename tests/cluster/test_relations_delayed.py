@@ -152,3 +152,16 @@ def test_a_rollback_names_the_groups_that_it_stops(s):
     assert "should be online" not in str(s.n1.status()["warnings"])
     result = s.run(f"rollback {sequence}")
     assert "group 'app' stops" in result.stdout + result.stderr
+
+
+def test_a_shutdown_reports_a_failed_stop(s):
+    s.add("db", "n1")
+    (s.folder / "db.stop.fails").touch()
+    assert "may still be running" in s.run("cluster shutdown", False).stderr
+
+
+def test_a_shutdown_names_an_absent_node(s):
+    s.n2.power_loss()
+    s.n1.cluster.wait_members([s.n1])
+    result = s.run("cluster shutdown")
+    assert "'n2' is not a member" in result.stdout + result.stderr

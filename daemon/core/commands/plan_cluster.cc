@@ -66,6 +66,11 @@ Status Planner::cluster_maintenance() {
 Status Planner::cluster_shutdown() {
   RETURN_IF_ERROR(only_properties({}));
   put("cluster", cluster::Shutdown, 1);
+  for (const NodeId absent : node_ids(tree_) - context_.members)
+    add_remark(
+        fmt::format("Warning: node '{}' is not a member. If its holdfastd is running, stop it there, or it "
+                    "can start the services again",
+                    node_name(tree_, absent)));
   wait_for(Wait::Kind::all_offline, {}, {});
   return {};
 }

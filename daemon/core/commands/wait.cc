@@ -277,6 +277,9 @@ WaitResult all_offline(const Tree& tree, NodeSet members) {
   for (const auto& resource : tree.children("resources"))
     if (const auto state = effective_resource_state(tree, members, resource); !at_rest(state))
       return pending(fmt::format("resource '{}' is {}", resource, std::string(to_string(state))));
+  for (const auto& resource : tree.children("resources"))
+    if (auto result = resource_offline(tree, members, resource); result.kind == WaitResult::Kind::failed)
+      return result;
   return reached();
 }
 
