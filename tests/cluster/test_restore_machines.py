@@ -91,6 +91,7 @@ def test_a_rebuild_remembers_a_failed_stop(monkeypatch):
 
 def test_a_rebuild_leaves_a_group_on_a_node_in_maintenance(pair):
     c, n1, n2 = pair
+    without_web = backup_of(n1, "first")
     address = make_group(c, "web", 100)
     n1.cli("group", "move", "web", "n1")
     backup = backup_of(n1)
@@ -99,6 +100,7 @@ def test_a_rebuild_leaves_a_group_on_a_node_in_maintenance(pair):
     n2.signal_service(signal.SIGINT)
     n2.process.wait(30)
     n1.stop()
+    assert "may still run on node 'n2'" in local(n1, "--yes", "quorum", "rebuild", "--from", without_web, check=False).stderr
     rebuild(n1, backup)
     start_alone(c, n1)
     assert c.owner_of("web", n1) == "n2" and holders(c, address) == ["n2"] and n2.runs(BUILD / "tests/greeter")

@@ -49,7 +49,7 @@ void World::rebuild_quorum(const disk::Checkpoint* backup, const std::string& de
   if (replica == nullptr) return;
   std::vector<std::string> notes;
   auto state = core::with_current_members(backup != nullptr ? *backup : *replica, replica,
-                                          NodeId{static_cast<uint64_t>(node)}, &notes);
+                                          NodeId{static_cast<uint64_t>(node)}, /*force=*/true, &notes);
   core::Tree tree;
   if (!state || !tree.load(state->tree())) return;
   say("> quorum rebuild on " + device + " as of update " + std::to_string(state->sequence()));

@@ -39,6 +39,7 @@ Transaction copy_membership(const Tree& tree, const Tree& from, std::vector<std:
     replace_subtree(from, root, &edit);
     edit.create(root);
   }
+  replace_subtree(from, "patch", &edit);  // The record of `cluster patch` belongs to the paused nodes.
   std::vector<std::string_view> copied{cluster::NextNode, cluster::NextAuthority, cluster::FunctionalLevel};
   Settings kept;
   if (auto note = keep_fence_settings(tree, {}, from, &kept); !note.empty()) {
@@ -55,7 +56,29 @@ Transaction copy_membership(const Tree& tree, const Tree& from, std::vector<std:
 }
 
 // Resources can outlive holdfastd after a failed stop, in node maintenance, and until a promised reset.
-// Only the replica knows their nodes.
+bool may_still_run(const Tree& replica, const std::string& name) {
+  const std::string group = replica.get(resource_path(name), resource::Group);
+  const NodeId owner{replica.get(group_path(group), group::Owner)};
+  return !owner.is_none() && (promised_timeout(replica, group).ns > 0 || in_maintenance(replica, owner) ||
+                              !failover::read_left(replica, name).empty());
+}
+
+// The backup may have the same service under another name.
+Status check_running_resources(const Tree& tree, const Tree& replica) {
+  for (const auto& name : replica.children("resources")) {
+    if (tree.exists(resource_path(name)) || !may_still_run(replica, name)) continue;
+    const NodeId owner{
+        replica.get(group_path(replica.get(resource_path(name), resource::Group)), group::Owner)};
+    return fail(
+        ErrorCode::busy,
+        fmt::format(
+            "Cannot rebuild the quorum: resource '{}' may still run on node '{}', and is not in the backup",
+            name, node_name(replica, owner)),
+        0, "Reboot or switch off that machine, and then add --force. Or omit --from");
+  }
+  return {};
+}
+
 Transaction keep_running_resources(const Tree& tree, const Tree& replica) {
   Edit edit;
   for (const auto& name : tree.children("resources")) {
@@ -64,9 +87,7 @@ Transaction keep_running_resources(const Tree& tree, const Tree& replica) {
     const Tree::Key& now = replica.key(group_path(group_now));
     const NodeId owner{now.get(group::Owner)};
     const bool is_promised = promised_timeout(replica, group_now).ns > 0;
-    if (owner.is_none() || failover::belongs_to_instance(tree, name) ||
-        (!is_promised && !in_maintenance(replica, owner) && failover::read_left(replica, name).empty()))
-      continue;
+    if (failover::belongs_to_instance(tree, name) || !may_still_run(replica, name)) continue;
     const std::string key = group_path(tree.get(path, resource::Group));
     if (tree.get(key, group::Parallel)) continue;
     edit.set(key, group::Owner, owner.value);
@@ -126,12 +147,13 @@ Transaction forget_evicted_nodes(const Tree& tree, const Tree& replica, NodeId s
 }  // namespace
 
 Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const disk::Checkpoint* replica,
-                                              NodeId self, std::vector<std::string>* notes) {
+                                              NodeId self, bool force, std::vector<std::string>* notes) {
   Tree tree;
   RETURN_IF_ERROR(tree.load(source.tree()));
   if (replica != nullptr && is_newer_state(*replica, source)) {
     Tree current;
     RETURN_IF_ERROR(current.load(replica->tree()));
+    if (!force) RETURN_IF_ERROR(check_running_resources(tree, current));
     const Sequence now{source.sequence()};
     tree.apply(copy_membership(tree, current, notes), now, Tree::NoticeDetail::nothing);
     tree.apply(keep_running_resources(tree, current), now, Tree::NoticeDetail::nothing);

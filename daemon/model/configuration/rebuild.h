@@ -8,9 +8,9 @@ namespace holdfast::core {
 
 // Returns `source` with the facts about machines from `replica`, if that is newer: nodes, revoked certificates,
 // the functional level, and resources that may still run. `replica` may be null. Adds warnings to `notes`.
-// Fails if `self` would not be a member.
+// Fails if `self` would not be a member. Without `force`, also fails if `source` lacks such a resource.
 Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const disk::Checkpoint* replica,
-                                              NodeId self, std::vector<std::string>* notes);
+                                              NodeId self, bool force, std::vector<std::string>* notes);
 
 // Returns the highest counter that the database has used in the reservation key of a data disk.
 uint64_t highest_key_counter(const Tree& tree);

@@ -278,7 +278,7 @@ int quorum_rebuild(Context& c, const RebuildOptions& given) {
   if (!own)
     notes.push_back("Cannot compare the nodes of the backup with the local replica: " + own.error().message);
   const disk::Checkpoint replica = own ? own->state() : disk::Checkpoint();
-  auto state = core::with_current_members(backup->state(), &replica, config->node, &notes);
+  auto state = core::with_current_members(backup->state(), &replica, config->node, o.force, &notes);
   if (!state) return report(c, state.error());
   *backup->mutable_state() = std::move(*state);
   for (const auto& note : notes) c.err << "holdfast: " << in_one_line(note) << "\n";

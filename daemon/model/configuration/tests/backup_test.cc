@@ -94,7 +94,8 @@ TEST(Backup, ARebuildKeepsTheLevelAndTheResetPromisesOfTheReplica) {
   replica.set_sequence(99);
   *replica.mutable_tree() = tree.to_proto();
   std::vector<std::string> notes;
-  ASSERT_TRUE(tree.load(with_current_members(sample().state(), &replica, NodeId{1}, &notes).value().tree()));
+  ASSERT_TRUE(
+      tree.load(with_current_members(sample().state(), &replica, NodeId{1}, false, &notes).value().tree()));
   prepare_rebuilt_database({}, 1000, Sequence{7}, &tree);
   EXPECT_EQ(tree.get("cluster", cluster::FunctionalLevel), 5U);
   EXPECT_EQ(groups_promised_by(tree, NodeId{3}), std::vector<std::string>{"web"});
