@@ -18,7 +18,7 @@
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 #include "pki/tls_client.h"
-#include "witness/protocol/protocol.h"
+#include "witness/client/connection.h"
 
 namespace holdfast::cli {
 namespace {
