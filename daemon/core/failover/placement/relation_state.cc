@@ -7,6 +7,7 @@
 #include "model/relations/parallel.h"
 #include "model/state/group_state.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core::failover {
@@ -47,7 +48,7 @@ bool RelationState::serves(const GroupFacts& group) const {
     if (state == ResourceState::online || key.get(resource::Maintenance))
       any_online = true;
     else if ((state == ResourceState::failed || state == ResourceState::offline_pending || restarts) &&
-             !is_unproven(tree_, name))
+             !is_unproven(tree_, name) && !is_missing_half(tree_, name))
       return false;
   }
   return any_online;
