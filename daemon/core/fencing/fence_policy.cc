@@ -47,7 +47,9 @@ bool could_run_elsewhere(const Tree& tree, const PlacementSnapshot& snapshot, co
     const std::string name = open.back();
     open.pop_back();
     const Tree::Key& key = tree.key(group_path(name));
-    if (!failover::wanted_online(tree, failover::read_group(tree, name), tree.resources_of(name)) ||
+    const auto facts = failover::read_group(tree, name);
+    const bool stays_failed = name != group && facts.failed && !(facts.stuck() && facts.owner == node);
+    if (stays_failed || !failover::wanted_online(tree, facts, tree.resources_of(name)) ||
         ((name == group || key.get(group::Owner) == node.value) &&
          !unit_has_other_node(tree, snapshot, name, node)))
       return false;

@@ -73,6 +73,10 @@ std::optional<Admission> refused_by_unit(const Situation& now, const Move& move,
 std::string dependency_problem(const Situation& now, const GroupFacts& leader) {
   std::vector<std::string> unit = now.relations().of(leader.name).followers;
   unit.push_back(leader.name);
+  std::set<std::string> seen(unit.begin(), unit.end());
+  for (size_t i = 0; i < unit.size(); ++i)
+    for (const auto& dependent : now.relations().of(unit[i]).dependents)
+      if (seen.insert(dependent).second) unit.push_back(dependent);
   for (const auto& name : unit) {
     const std::string awaited =
         failover::awaited_group(now.tree, failover::read_group(now.tree, name), now.members, {}, now.wall_ms);

@@ -46,6 +46,10 @@ const std::string& PlacementSnapshot::missing_instance(const std::string& group,
 // Applies all relations except SameNodeAs.
 Fitness PlacementSnapshot::fitness_beside_others(const std::string& group, NodeId node) const {
   const failover::GroupLinks& links = relations_.of(group);
+  // An offline leader whose node has gone needs a new node only for its followers.
+  if (!links.followers.empty() && node_of(group).is_none() &&
+      !failover::wanted_online(tree_, failover::read_group(tree_, group), tree_.resources_of(group)))
+    return {};
   if (const std::string other = first_on(links.apart_from, node); !other.empty())
     return {Unfit::apart, other};
   for (const auto& other : links.displaces)

@@ -91,10 +91,26 @@ bool is_running(const Tree& tree, const std::string& group, NodeSet members) {
   });
 }
 
+bool is_blocked(const Tree& tree, const std::string& group, NodeSet members) {
+  std::set<std::string> seen;
+  for (std::vector<std::string> open{group}; !open.empty();) {
+    const auto required = tree.get(group_path(open.back()), group::Requires);
+    open.pop_back();
+    for (const auto& name : required) {
+      if (is_parallel(tree, name) || !seen.insert(name).second) continue;
+      const NodeId owner{tree.get(group_path(name), group::Owner)};
+      if (!should_run(tree, name) || (!members.contains(owner) && !in_maintenance(tree, owner))) return true;
+      open.push_back(name);
+    }
+  }
+  return false;
+}
+
 bool takes_room(const Tree& tree, const std::string& group, NodeSet members) {
   const GroupFacts facts = read_group(tree, group);
-  return facts.failed || facts.maintenance ? is_running(tree, group, members)
-                                           : !wanted_resources(tree, facts).empty();
+  return facts.failed || facts.maintenance || is_blocked(tree, group, members)
+             ? is_running(tree, group, members)
+             : !wanted_resources(tree, facts).empty();
 }
 
 // An owner of an earlier release would retry a Failed group beside a group of its class.

@@ -260,7 +260,7 @@ bool leave_poor_connectivity(Subject& s) {
   unit.insert(unit.end(), s.links.followers.begin(), s.links.followers.end());
   for (const auto& name : unit) {
     const GroupConnectivity here = s.now.snapshot().own_connectivity(name, s.group.owner);
-    if (here.current_severity == 0 ||
+    if (here.current_severity == 0 || failover::is_blocked(s.tree, name, s.now.members) ||
         !failover::wanted_online(s.tree, failover::read_group(s.tree, name), s.tree.resources_of(name)))
       continue;
     const std::string why = fmt::format("node '{}' has poor connectivity ({})", s.owner_name(), here.why);
