@@ -38,6 +38,12 @@ esac
     def await_running(self, names):
         wait_for(f"exactly {names} run", lambda: {path.stem for path in self.folder.glob("*.runs")} == set(names.split()), 30)
 
+    def lose_n2(self):
+        self.n2.power_loss()
+        for path in self.folder.glob("*.n2.runs"):
+            path.unlink()
+        self.n1.cluster.wait_members([self.n1])
+
     def order(self):
         return self.log.read_text().splitlines()
 
@@ -54,9 +60,7 @@ def test_a_slow_dependent_restarts_completely_and_in_order(s):
     slow_stop, slow_start = s.folder / "front.stop.waits", s.folder / "db.start.waits"
     slow_stop.touch()
     slow_start.touch()
-    s.n2.power_loss()
-    for path in s.folder.glob("*.n2.runs"):
-        path.unlink()
+    s.lose_n2()
     s.await_running("base.n1 back.n1 front.n1")
     wait_for("base is published", lambda: s.n1.json("db", "get", "resources/db").get("State") == 129)
     slow_stop.unlink()
@@ -161,7 +165,38 @@ def test_a_shutdown_reports_a_failed_stop(s):
 
 
 def test_a_shutdown_names_an_absent_node(s):
-    s.n2.power_loss()
-    s.n1.cluster.wait_members([s.n1])
+    s.lose_n2()
     result = s.run("cluster shutdown")
     assert "'n2' is not a member" in result.stdout + result.stderr
+
+
+def test_a_failed_service_that_was_started_in_maintenance_runs_once(s):
+    s.add("db", "n1", "FailoverThreshold=0", db="RestartThreshold=0")
+    s.run("resource fail db")
+    wait_for("the group has failed", lambda: s.n1.json("db", "get", "groups/db").get("Failed"))
+    s.run("cluster maintenance group:db")
+    (s.folder / "db.n1.runs").touch()
+    s.run("cluster maintenance group:db --off")
+    s.run("group move db n2")
+    s.await_running("db.n2")
+
+
+def test_a_blocked_group_displaces_no_rival(s):
+    s.add("db", "n2", db="PossibleOwners=n2")
+    s.add("app", "n2", "Requires=db")
+    s.add("test", "n1", "ApartFrom=app")
+    s.lose_n2()
+    s.add("later", "n1")
+    s.await_running("test.n1 later.n1")
+    s.n2.power_on()
+    s.await_running("db.n2 app.n1 test.n2 later.n1")
+
+
+def test_the_follower_of_an_offline_leader_fails_over(s):
+    s.add("cache", None, "Parallel=1")
+    s.add("db", "n2", "Requires=cache")
+    s.add("app", None, "SameNodeAs=db")
+    s.run("group offline db")
+    s.run("group offline cache")
+    s.lose_n2()
+    s.await_running("app.n1")

@@ -1,10 +1,12 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "model/fencing/fence_device.h"
 #include "model/properties/fields.h"
 #include "model/properties/timing.h"
+#include "model/state/retries.h"
 
 namespace holdfast::core {
 
@@ -60,7 +62,34 @@ Status Planner::cluster_maintenance() {
     put(key, cluster::Maintenance, 1);
   else
     drop(key, cluster::Maintenance);
+  if (on || !tree_.get(key, cluster::Maintenance)) return {};
+  for (const auto& group : tree_.children("groups"))
+    if (object_.empty() || key == group_path(group) || tree_.get(key, resource::Group) == group)
+      retry_after_maintenance(group);
   return {};
+}
+
+// An administrator may have started a failed resource by hand. Only a start brings it back under control.
+void Planner::retry_after_maintenance(const std::string& group) {
+  const auto facts = failover::read_group(tree_, group);
+  auto failed = tree_.resources_of(group);
+  std::erase_if(failed, [&](const std::string& name) {
+    return !(facts.failed && is_in(name, facts.failed_resources)) &&
+           effective_resource_state(tree_, context_.members, name) != ResourceState::failed;
+  });
+  if (failed.empty() || facts.stuck()) return;
+  const auto may_retry = [&](const std::string& name) {
+    return failover::retry_pause(failover::read_resource(tree_, name), 0).has_value();
+  };
+  if (!facts.repair.empty() || facts.moving() || !std::ranges::all_of(failed, may_retry))
+    return add_remark(
+        fmt::format("Warning: Holdfast does not control the failed {}. If you have started that by hand, "
+                    "stop it, or run: holdfast group online {}",
+                    quoted_list(failed), shell_word(group)));
+  const std::string key = group_path(group);
+  for (const auto name : Names{group::Generation, group::StuckGeneration, group::Repair}) rely_on(key, name);
+  for (const auto name : Names{group::Failed, group::FailedSince}) drop(key, name);
+  for (const auto& name : failed) forget_failure(name);
 }
 
 Status Planner::cluster_shutdown() {

@@ -31,6 +31,7 @@ class Planner {
   // plan_cluster.cc
   Status cluster_set();
   Status cluster_maintenance();
+  void retry_after_maintenance(const std::string& group);
   Status cluster_shutdown();
   Status cluster_upgrade();
   Status cluster_confirm();

@@ -122,6 +122,17 @@ TEST_F(Decisions, AGroupWithoutStorageGoesToANodeThatLacksOnlyAProgram) {
   EXPECT_EQ(play_failures(), 0);
 }
 
+TEST_F(Decisions, NoFailbackLeavesADependentWaiting) {
+  add("app");
+  add("log");
+  commit(Edit()
+             .set("groups/app", group::Requires, Items{"g"})
+             .set("groups/app", group::Dependencies, Items{"log"}));
+  EXPECT_TRUE(admit(now(), {MoveKind::failback, "g", NodeSet(0b001)}));
+  report("log", ResourceState::offline);
+  EXPECT_THAT(admit(now(), {MoveKind::failback, "g", NodeSet(0b001)}).text, HasSubstr("'app' would wait"));
+}
+
 TEST_F(Decisions, NeverBlocksEveryRetry) {
   commit(Edit().set("resources/g", resource::RetryPeriodOnFailure, infinite));
   members = NodeSet(0b001);
