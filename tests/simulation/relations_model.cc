@@ -57,12 +57,19 @@ bool Model::is_open(int node) const {
   return up.contains(node) && tree()->number("nodes/" + std::to_string(node), "Paused") == 0;
 }
 
+bool Model::is_blocked(size_t group) const {
+  return std::ranges::any_of(groups[group].required, [&](size_t other) {
+    return !groups[other].parallel && (!should_run(other) || !up.contains(owner(other)) || is_blocked(other));
+  });
+}
+
 // Ignores SameNodeAs, and required groups that are not parallel.
 bool Model::suits(size_t group, int node) const {
   const Group& own = groups[group];
   if (!up.contains(node) || !own.possible.contains(node)) return false;
   if (const auto rival = static_cast<size_t>(own.apart_from);
-      own.apart_from >= 0 && (should_run(rival) || programs(rival, node) != 0) && owner(root(rival)) == node)
+      own.apart_from >= 0 && ((should_run(rival) && !is_blocked(rival)) || programs(rival, node) != 0) &&
+      owner(root(rival)) == node)
     return false;
   return std::ranges::all_of(own.required,
                              [&](size_t other) { return !groups[other].parallel || runs_for(other, node); });

@@ -66,6 +66,7 @@ class Model {
   bool should_run(size_t group, int node = 0) const;
   size_t root(size_t group) const;
   bool is_open(int node) const;
+  bool is_blocked(size_t group) const;
   bool suits(size_t group, int node) const;
   bool is_free_for_all(size_t leader, int node) const;
   bool is_calm() const { return phase.events <= 1 && !phase.has_fault; }

@@ -241,6 +241,10 @@ bool FailbackRule::could_fail_back(const Group& group, int node) const {
     if (&services_.root(other) == &group)
       return services_.permits(other, node) && !services_.is_broken(other, node) && !has_failure(other) &&
              std::ranges::none_of(other.dependencies, is_awaited);
+    // A dependent that restarts would wait for its Dependencies too.
+    if (!other.required.empty() && is_in(&other, services_.related(group)) &&
+        std::ranges::any_of(other.dependencies, is_awaited))
+      return false;
     const auto is_shared = [&](const std::string& name) { return is_in(name, group.classes); };
     return other.owner != node || (other.avoids != group.name && other.name != group.avoids &&
                                    std::ranges::none_of(other.classes, is_shared));
