@@ -66,6 +66,12 @@ def test_a_stored_cluster_gains_witnesses(stored):
         n1, n2 = c.nodes
         devices = "node:n1", "node:n2", c.target.url
         assert "cluster upgrade" in n1.cli("--yes", "quorum", "set", *devices, check=False).stderr
+        for node in c.nodes:
+            node.stop()
+        assert "cluster upgrade" in n1.cli("--config", str(n1.config), "--yes", "quorum", "rebuild", "--device", "node:n1", check=False).stderr
+        for node in c.nodes:
+            node.start()
+        c.wait_members(c.nodes, 60)
         n1.cli("cluster", "upgrade")
         set_witnesses(n1, *devices)
         assert n1.json("--config", str(n1.config), "quorum", "verify")["problems"] == []

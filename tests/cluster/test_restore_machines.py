@@ -152,3 +152,17 @@ def test_a_second_replacement_keeps_an_exclusion(pair):
         n1.cli("resource", "set", "web-srv", f"PossibleOwners={owners}")
         local(n1, "--yes", "node", "replace", "n2")
         assert n1.json("db", "get", "resources/web-srv")["PossibleOwners"] == owners.split(",")
+
+
+def test_a_node_that_missed_a_replacement_rebuilds_the_new_lun(pair):
+    c, n1, n2 = pair
+    n2.stop()
+    new = c.target.add_lun(2, 64)
+    n1.cli("quorum", "replace", new)
+    backup = backup_of(n1)
+    n1.cli("group", "create", "later")
+    n1.stop()
+    rebuild(n2, backup)
+    assert new in n2.config.read_text()
+    start_all(c, c.nodes)
+    assert not n1.status()["groups"]

@@ -200,3 +200,9 @@ def test_the_ca_is_replaced_without_the_witness_of_an_evicted_node(trio):
     local(n1, "node", "evict", "n3")
     local(n1, "--wait", "60", "cluster", "authority", "--replace")
     assert "NextAuthority" not in n1.json("db", "get", "cluster")
+
+
+def test_a_rebuild_refuses_a_node_name_in_the_wrong_case():
+    with WitnessCluster(1) as c:
+        c.nodes[0].stop()
+        assert "'N1' does not exist" in local(c.nodes[0], "quorum", "rebuild", "--device", "node:N1", check=False).stderr

@@ -71,10 +71,19 @@ void add_unlisted_witnesses(NodeConfig* config) {
   NodeConfig next = *config;
   for (int i = 0; i < redirects_max; ++i) {
     const auto found = own_superblock(next, read_witness_head(next));
-    if (!found) return;  // the caller reports an unusable device
+    if (!found) {  // The caller reports an unusable device.
+      if (i > 0) config->quorum.witnesses.push_back(public_device_name(next));
+      return;
+    }
     for (const auto& witness : core::all_witnesses(found->witnesses()))
       config->quorum.witnesses.push_back(witness.device());
-    if (found->moved_to().empty()) return;
+    if (found->moved_to().empty()) {
+      if (i == 0 || found->has_witnesses()) return;
+      // The quorum is on another single LUN, so the configured device only needs a new redirect.
+      next.quorum.witnesses = {public_device_name(*config)};
+      config->quorum = next.quorum;
+      return;
+    }
     next.quorum = quorum_on(*config, found->moved_to());
   }
 }

@@ -22,7 +22,8 @@ struct FoundWitness {
 // Reads the configured devices, and the witnesses that their newest superblock names. Returns nothing if the
 // configuration has only one device. Takes at least a second.
 std::vector<FoundWitness> find_witnesses(const NodeConfig& config);
-// A node that has missed `quorum set` lists only its old device. Adds the set to which that device leads.
+// A node that has missed `quorum set` or `quorum replace` lists only its old device. Adds the devices to
+// which that device leads. A single successor becomes the quorum device.
 void add_unlisted_witnesses(NodeConfig* config);
 // Returns an empty superblock if none was read.
 disk::Superblock newest_superblock(const std::vector<FoundWitness>& witnesses);

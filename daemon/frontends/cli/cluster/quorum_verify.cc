@@ -14,6 +14,7 @@
 #include "model/lun/lineage.h"
 #include "model/lun/store.h"
 #include "model/lun/witness_set.h"
+#include "model/properties/fields.h"
 #include "model/state/nodes.h"
 #include "ops/backup/backup.h"
 #include "ops/session/output.h"
@@ -111,6 +112,22 @@ void choose_device(const std::string& device, NodeConfig* config) {
   if (config->quorum.kind != "local") witnesses.push_back(public_device_name(*config));
   config->quorum = quorum_on(*config, disk::name_for_every_boot(device));
   config->quorum.witnesses = std::move(witnesses);
+}
+
+// Applies the checks of `quorum set` to the new device.
+Status check_file_witness(const core::Tree& tree, const std::string& device) {
+  if (is_file_witness(device) &&
+      tree.get("cluster", core::cluster::FunctionalLevel) < core::level_of_witnesses)
+    return fail(ErrorCode::unsupported,
+                "Cannot rebuild the quorum on a file witness: the functional level admits earlier releases, "
+                "which cannot use it",
+                0, "Name a LUN. Add witnesses after: holdfast cluster upgrade");
+  if (const std::string host(node_of_witness(device));
+      !host.empty() && core::node_named(tree, host).is_none())
+    return fail(ErrorCode::not_found,
+                fmt::format("Cannot rebuild the quorum: node '{}' does not exist", host), 0,
+                "Write the name as it is in holdfast.toml, with the same case");
+  return {};
 }
 
 // Fails while a witness has a live owner. Warns of the witnesses that the rebuild cannot overwrite.
@@ -293,6 +310,7 @@ int quorum_rebuild(Context& c, const RebuildOptions& given) {
                    "Run on every node: systemctl stop holdfastd"});
   core::Tree tree;
   if (auto loaded = tree.load(backup->state().tree()); !loaded) return report(c, loaded.error());
+  if (auto usable = check_file_witness(tree, o.device); !usable) return report(c, usable.error());
   tell_withheld(
       c, tree, "The rebuild loses these values. Use an administrator's backup, or set them again afterwards");
   const std::string what = "update " + std::to_string(backup->state().sequence()),
