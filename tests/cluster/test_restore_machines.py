@@ -131,16 +131,21 @@ def test_a_rebuild_warns_of_a_virtual_ip_that_a_node_now_has(pair):
     assert "belongs to node 'n2'" in rebuild(n1, backup).stderr
 
 
-def test_an_undo_omits_an_evicted_node(pair):
+def test_an_undo_and_a_rollback_omit_an_evicted_node(pair):
     c, n1, n2 = pair
     n1.cli("group", "create", "web")
     sequence = n1.status()["quorum"]["last_sequence"]
     n1.cli("group", "set", "web", "PreferredOwners=n1,n2")
+    n1.cli("cluster", "set", "FenceOptions=n1:plug=one,n2:plug=old")
+    with_n2 = n1.status()["quorum"]["last_sequence"]
     n2.stop()
     c.wait_members([n1])
     n1.cli("--yes", "rollback", str(sequence), "--confirm", "10s")
     n1.cli("--yes", "node", "evict", "n2")
     wait_for("the undo", lambda: n1.json("db", "get", "groups/web").get("PreferredOwners") == ["n1"], 30)
+    assert "old" not in str(n1.json("db", "get", "cluster").get("FenceOptions"))
+    n1.cli("--yes", "rollback", str(with_n2))
+    assert n1.json("db", "get", "cluster")["FenceOptions"] == ["n1:plug=one"]
 
 
 def test_a_second_replacement_keeps_an_exclusion(pair):

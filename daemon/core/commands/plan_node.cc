@@ -370,6 +370,7 @@ Status Planner::node_evict() {
   const auto places = places_of(node);
   RETURN_IF_ERROR(forget_in_lists(node));
   forget_fence_settings(node.name);
+  if (tree_.exists("unconfirmed")) edit_.require_key("unconfirmed").create(deleted_before_undo(node.key));
   for (const auto& instance : instances) failover::remove_instance(tree_, instance, &edit_);
   edit_.remove(node.key);
   // A node that never joined has no certificate, but lists may name it.

@@ -117,6 +117,14 @@ std::vector<std::string> rename_nodes(const NodeNames& names, const Tree& presen
   return warnings;
 }
 
+void copy_fence_settings(const Tree& present, Settings* cluster) {
+  for (const auto& field : fence_settings) {
+    cluster->erase(std::string(field.name));
+    if (const auto items = present.get("cluster", field); !items.empty())
+      cluster->emplace(field.name, list_value(items));
+  }
+}
+
 std::string keep_fence_settings(const Tree& then, const NodeNames& names, const Tree& present,
                                 Settings* cluster) {
   const auto differs = [&](const ListField& field) {
@@ -130,11 +138,7 @@ std::string keep_fence_settings(const Tree& then, const NodeNames& names, const 
     const auto renamed = names.find(node.name);
     const NodeId successor = node_named(present, renamed == names.end() ? node.name : renamed->second);
     if (successor.is_none() || successor == node.id) continue;
-    for (const auto& field : fence_settings) {
-      cluster->erase(std::string(field.name));
-      if (const auto items = present.get("cluster", field); !items.empty())
-        cluster->emplace(field.name, list_value(items));
-    }
+    copy_fence_settings(present, cluster);
     return fmt::format(
         "Node '{}' has been replaced, so FenceAgents, FenceOptions and FenceSecrets stay as they are",
         node.name);

@@ -24,6 +24,7 @@ using NodeNames = std::map<std::string, std::string>;
 // of `present`, or is created offline. Returns a warning for each such resource.
 std::vector<std::string> rename_nodes(const NodeNames& names, const Tree& present,
                                       Configuration* configuration);
+void copy_fence_settings(const Tree& present, Settings* cluster);
 // Fence settings describe machines. If a node of `then` has been replaced, this puts the fence settings of `present`
 // into `cluster`. Returns a warning, or an empty string.
 std::string keep_fence_settings(const Tree& then, const NodeNames& names, const Tree& present,

@@ -4,6 +4,7 @@
 #include <functional>
 #include <set>
 
+#include "model/configuration/backup.h"
 #include "model/configuration/deleted_objects.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
@@ -102,6 +103,8 @@ Configuration configuration_after_undo(const Tree& tree, const api::Apply& undo)
       return filter.is_lost(resource_path(other)) &&
              (provider == wanted.resources.end() || group_in(provider->second) != own);
     });
+  // The earlier fence settings may describe a machine that has been replaced.
+  if (tree.exists(deleted_before_undo("nodes"))) copy_fence_settings(tree, &wanted.cluster);
   const auto is_evicted = [&](const std::string& node) { return node_named(tree, node).is_none(); };
   for (auto& [name, settings] : wanted.groups) remove_names(group::PreferredOwners, &settings, is_evicted);
   // An empty list would allow every node.

@@ -5,6 +5,7 @@
 #include "model/configuration/expected.h"
 #include "model/configuration/merge.h"
 #include "model/properties/fields.h"
+#include "model/state/nodes.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
@@ -87,6 +88,10 @@ Result<api::Apply> plan_rollback(client::Client& client, const core::Tree& prese
   options.stored = true;
   auto wanted = core::configuration_of(then);
   *warning = core::keep_fence_settings(then, {}, present, &wanted.cluster);
+  core::NodeNames evicted;
+  for (const auto& node : core::all_nodes(then))
+    if (core::node_named(present, node.name).is_none()) evicted[node.name] = "";
+  for (const auto& text : core::rename_nodes(evicted, present, &wanted)) append_item(*warning, ". ", text);
   HOLDFAST_TRY(auto changes, plan_changes(present, std::move(wanted), options));
   std::string names;
   for (const auto& command : changes.commands())
