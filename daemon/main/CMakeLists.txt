@@ -1,4 +1,5 @@
-holdfast_program(holdfastd LIGHT SOURCES holdfastd.cc asio_mutexes.cc openssl_at_exit.cc LINK holdfast_service)
+# The linker takes inline functions, such as those of Asio, from these objects first. They need full optimization.
+holdfast_program(holdfastd SOURCES holdfastd.cc asio_mutexes.cc openssl_at_exit.cc LINK holdfast_service)
 # This source replaces a function of the C library, which must not be inlined into its callers.
 set_source_files_properties(asio_mutexes.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_link_options(holdfastd_objects INTERFACE LINKER:--wrap=epoll_wait,--wrap=pthread_mutex_init)
