@@ -192,11 +192,23 @@ def test_a_blocked_group_displaces_no_rival(s):
     s.await_running("db.n2 app.n1 test.n2 later.n1")
 
 
-def test_the_follower_of_an_offline_leader_fails_over(s):
+@pytest.mark.parametrize("first", ["db", "cache"])
+def test_the_follower_of_a_stopped_leader_fails_over(s, first):
     s.add("cache", None, "Parallel=1")
     s.add("db", "n2", "Requires=cache")
     s.add("app", None, "SameNodeAs=db")
-    s.run("group offline db")
+    s.run(f"group offline {first}")
     s.run("group offline cache")
     s.lose_n2()
     s.await_running("app.n1")
+
+
+@pytest.mark.parametrize("properties, command", [("Parallel=1", "group offline db"), ("PreferredOwners=n1", "resource fail db")])
+def test_a_blocked_group_leaves_its_node_to_a_rival(s, properties, command):
+    s.add("db", None, properties, db="RestartAction=0")
+    s.add("app", "n1", "Requires=db")
+    s.add("test", "n2", "ApartFrom=app")
+    s.run(command)
+    s.await_running("test.n2")
+    s.lose_n2()
+    s.await_running("test.n1")

@@ -59,7 +59,10 @@ bool Model::is_open(int node) const {
 
 bool Model::is_blocked(size_t group) const {
   return std::ranges::any_of(groups[group].required, [&](size_t other) {
-    return !groups[other].parallel && (!should_run(other) || !up.contains(owner(other)) || is_blocked(other));
+    const bool may_run = groups[other].parallel
+                             ? std::ranges::any_of(up, [&](int node) { return should_run(other, node); })
+                             : should_run(other) && up.contains(owner(other));
+    return !may_run || is_blocked(other);
   });
 }
 

@@ -46,9 +46,13 @@ const std::string& PlacementSnapshot::missing_instance(const std::string& group,
 // Applies all relations except SameNodeAs.
 Fitness PlacementSnapshot::fitness_beside_others(const std::string& group, NodeId node) const {
   const failover::GroupLinks& links = relations_.of(group);
-  // An offline leader whose node has gone needs a new node only for its followers.
+  // A leader that has lost its node, and will not start anywhere, needs a new node only for its followers.
+  const auto has_no_instance = [&](const std::string& name) {
+    return failover::is_parallel(tree_, name) && failover::stays_down(tree_, name, members_);
+  };
   if (!links.followers.empty() && node_of(group).is_none() &&
-      !failover::wanted_online(tree_, failover::read_group(tree_, group), tree_.resources_of(group)))
+      (!failover::wanted_online(tree_, failover::read_group(tree_, group), tree_.resources_of(group)) ||
+       std::ranges::any_of(tree_.get(group_path(group), group::Requires), has_no_instance)))
     return {};
   if (const std::string other = first_on(links.apart_from, node); !other.empty())
     return {Unfit::apart, other};

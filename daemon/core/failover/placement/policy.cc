@@ -91,15 +91,32 @@ bool is_running(const Tree& tree, const std::string& group, NodeSet members) {
   });
 }
 
+bool stays_down(const Tree& tree, const std::string& group, NodeSet members) {
+  if (is_parallel(tree, group)) {
+    for (const NodeId node : members)
+      if (!stays_down(tree, instance_name(tree, group, node), members)) return false;
+    return true;
+  }
+  const GroupFacts facts = read_group(tree, group);
+  const auto has_failed_alone = [&](const std::string& name) {
+    const ResourceFacts resource = read_resource(tree, name);
+    return resource_state(tree, name, members) == ResourceState::failed && !resource.maintenance &&
+           resource.restart_action != 2 && !is_unproven(tree, name) && !is_missing_half(tree, name);
+  };
+  const auto wanted = wanted_resources(tree, facts);
+  return facts.failed || wanted.empty() ||
+         (!members.contains(facts.owner) && !in_maintenance(tree, facts.owner)) ||
+         std::ranges::any_of(wanted, has_failed_alone);
+}
+
 bool is_blocked(const Tree& tree, const std::string& group, NodeSet members) {
   std::set<std::string> seen;
   for (std::vector<std::string> open{group}; !open.empty();) {
     const auto required = tree.get(group_path(open.back()), group::Requires);
     open.pop_back();
     for (const auto& name : required) {
-      if (is_parallel(tree, name) || !seen.insert(name).second) continue;
-      const NodeId owner{tree.get(group_path(name), group::Owner)};
-      if (!should_run(tree, name) || (!members.contains(owner) && !in_maintenance(tree, owner))) return true;
+      if (!seen.insert(name).second) continue;
+      if (stays_down(tree, name, members)) return true;
       open.push_back(name);
     }
   }

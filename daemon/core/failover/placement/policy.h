@@ -26,7 +26,9 @@ std::vector<std::string> wanted_resources(const Tree& tree, const GroupFacts& gr
 bool should_run(const Tree& tree, const std::string& group);
 // True if a resource of the group is online, or starts or stops.
 bool is_running(const Tree& tree, const std::string& group, NodeSet members);
-// True if the group requires, also indirectly, a group that is offline, has failed or has no node. Ignores parallel groups.
+// True if the group, or each of its instances, is offline on purpose, has failed or has no node.
+bool stays_down(const Tree& tree, const std::string& group, NodeSet members);
+// True if the group requires such a group, also indirectly.
 bool is_blocked(const Tree& tree, const std::string& group, NodeSet members);
 // True if the group should run. A group that has failed, is blocked or is in maintenance counts while it is running.
 bool takes_room(const Tree& tree, const std::string& group, NodeSet members);
