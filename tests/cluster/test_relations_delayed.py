@@ -212,3 +212,29 @@ def test_a_blocked_group_leaves_its_node_to_a_rival(s, properties, command):
     s.await_running("test.n2")
     s.lose_n2()
     s.await_running("test.n1")
+
+
+def test_a_dependent_returns_although_a_resource_may_not_restart(s):
+    s.add("db", "n1", db="", x="")
+    s.add("app", "n1", "Requires=db")
+    s.run("resource offline x")
+    s.run("resource set x PossibleOwners=n2")
+    s.run("group online db", False)
+    s.run("--wait 0 resource restart x")
+    s.add("later", "n1")
+    s.await_running("db.n1 app.n1 later.n1")
+
+
+def test_a_blocked_group_is_not_restarted(s):
+    s.add("db", "n1")
+    s.add("app", "n1", "Requires=db")
+    s.run("group offline db")
+    assert "is not running" in s.run("group restart app", False).stderr
+
+
+@pytest.mark.parametrize("properties, change", [("Parallel=1", "x PossibleOwners=n1"), ("", "db Dependencies=x")])
+def test_a_changed_resource_names_the_groups_that_stop(s, properties, change):
+    s.add("db", None, properties, db="", x="")
+    s.add("app", "n2", "Requires=db")
+    s.run("resource offline x")
+    assert "'app'" in s.run(f"resource set {change}").stdout

@@ -67,6 +67,13 @@ Status Planner::plan_with_relations(Status (Planner::*plan_verb)()) {
   after.apply(edit_.done(), Sequence{1}, Tree::NoticeDetail::nothing);
   if (const Status legal = check_relations(after); !legal) return refuse(legal.error());
   if (const Status legal = check_owner_conflicts(tree_, after); !legal) return refuse(legal.error());
+  if (parallel) {
+    for (const NodeId node : context_.members - objects::possible_owners(after, group))
+      if (const auto instance = failover::instance_name(tree_, group, node); note_stopped(instance, false))
+        note_dependents(instance, false);
+  }
+  if (failover::should_run(tree_, group) && !failover::should_run(after, group))
+    note_dependents(group, false);
   if (!sets_relation || failover::is_stopped(tree_, tree_.resources_of(object_), context_.members)) return {};
   const failover::Relations relations(after);
   failover::RelationState state(after, relations, context_.members, context_.wall_time_ms);

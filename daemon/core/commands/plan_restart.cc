@@ -1,6 +1,7 @@
 // Commands that start resources beside a running or failed group. See model/state/supervised.h.
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
+#include "core/failover/placement/admission.h"
 #include "core/failover/placement/policy.h"
 #include "model/properties/fields.h"
 #include "model/state/storage_stack.h"
@@ -39,6 +40,12 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
                   fmt::format("node '{}' runs an earlier release", node_name(tree_, facts.owner)),
                   fmt::format("Run: holdfast group offline {0} && holdfast group online {0}", group));
   RETURN_IF_ERROR(check_can_stop(resources));
+  // A request would stay until the next start, and keep a failure of that start from moving the group.
+  if (!is_repeated_ && failover::is_stopped(tree_, tree_.resources_of(group), context_.members) &&
+      (failover::is_blocked(tree_, group, context_.members) ||
+       !lasting_stop_cause(tree_, group, context_.members).empty()))
+    return refuse(ErrorCode::busy, fmt::format("group '{}' is not running", group),
+                  fmt::format("Check it with: holdfast why group {}", shell_word(group)));
   for (const auto& name : resources)
     if (is_in(physical_disk::Device.name, tree_.get(resource_path(name), resource::PendingChanges)))
       RETURN_IF_ERROR(check_keeps_a_copy(failover::mirror_of(tree_, name), {name}));

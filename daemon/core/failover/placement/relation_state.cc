@@ -71,7 +71,8 @@ bool RelationState::will_stop(const std::string& group) {
   const auto restarts = [&](const std::string& name) {
     const Tree::Key& key = tree_.key(resource_path(name));
     const uint64_t request = restart_request(tree_, key);
-    return request != 0 && request != key.get(resource::RestartDone) && !is_unproven(tree_, name);
+    return request != 0 && request != key.get(resource::RestartDone) && !is_unproven(tree_, name) &&
+           resource_state(tree_, name, members_) != ResourceState::offline && !is_missing_half(tree_, name);
   };
   return wanted.empty() || std::ranges::any_of(wanted, restarts) ||
          (!stop_cause(group).empty() && running_in_maintenance(tree_, tree_.resources_of(group)).empty());
