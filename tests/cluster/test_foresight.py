@@ -60,6 +60,7 @@ def test_the_check_finds_nothing_in_a_sound_cluster_and_names_what_is_planted():
     with Cluster(3) as c:
         n1, n2, n3 = c.nodes
         address = make_group(c, "web", 77)
+        n1.cli("group", "move", "web", "n1")
 
         def check() -> tuple[int, dict]:
             done = n1.cli("--config", str(n1.config), "cluster", "check", "--json", "--html", str(c.folder / "report.html"), check=False)
