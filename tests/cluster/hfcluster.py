@@ -220,11 +220,12 @@ class Node:
         """SIGKILL to every process of the namespace, as a power loss does."""
         while True:
             found = run("ip", "netns", "pids", self.ns, check=False).stdout.split()
-            for pid in found:
-                try:
-                    os.kill(int(pid), signal.SIGKILL)
-                except ProcessLookupError:
-                    pass
+            for number in (signal.SIGSTOP, signal.SIGKILL):  # A monitor would react to the death of holdfastd.
+                for pid in found:
+                    try:
+                        os.kill(int(pid), number)
+                    except ProcessLookupError:
+                        pass
             if self.process:  # it may not have entered the namespace yet
                 self.process.kill()
                 self.process.wait()
