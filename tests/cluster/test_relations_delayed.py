@@ -225,11 +225,12 @@ def test_a_dependent_returns_although_a_resource_may_not_restart(s):
     s.await_running("db.n1 app.n1 later.n1")
 
 
-def test_a_blocked_group_is_not_restarted(s):
+def test_a_blocked_group_keeps_no_restart_request(s):
     s.add("db", "n1")
     s.add("app", "n1", "Requires=db")
     s.run("group offline db")
-    assert "is not running" in s.run("group restart app", False).stderr
+    assert s.run("--wait 1 group restart app", False).returncode == 4
+    assert "RestartRequest" not in s.run("db get resources/app").stdout
 
 
 @pytest.mark.parametrize("properties, change", [("Parallel=1", "x PossibleOwners=n1"), ("", "db Dependencies=x")])

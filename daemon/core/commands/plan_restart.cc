@@ -41,11 +41,9 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
                   fmt::format("Run: holdfast group offline {0} && holdfast group online {0}", group));
   RETURN_IF_ERROR(check_can_stop(resources));
   // A request would stay until the next start, and keep a failure of that start from moving the group.
-  if (!is_repeated_ && failover::is_stopped(tree_, tree_.resources_of(group), context_.members) &&
-      (failover::is_blocked(tree_, group, context_.members) ||
-       !lasting_stop_cause(tree_, group, context_.members).empty()))
-    return refuse(ErrorCode::busy, fmt::format("group '{}' is not running", group),
-                  fmt::format("Check it with: holdfast why group {}", shell_word(group)));
+  const bool stays_stopped = failover::is_stopped(tree_, tree_.resources_of(group), context_.members) &&
+                             (failover::is_blocked(tree_, group, context_.members) ||
+                              !lasting_stop_cause(tree_, group, context_.members).empty());
   for (const auto& name : resources)
     if (is_in(physical_disk::Device.name, tree_.get(resource_path(name), resource::PendingChanges)))
       RETURN_IF_ERROR(check_keeps_a_copy(failover::mirror_of(tree_, name), {name}));
@@ -56,7 +54,7 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
     if (!wanted_online(tree_, name)) continue;
     plan_.wait.objects.push_back(name);
     // The request would outlast this command while a provider is offline, and stop the dependent groups later.
-    if (!wanted.contains(name)) continue;
+    if (stays_stopped || !wanted.contains(name)) continue;
     const std::string path = resource_path(name);
     // The sequence number of the key's last change differs for each request.
     const uint64_t version = tree_.key(path).newest_below;
