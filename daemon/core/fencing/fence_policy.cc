@@ -40,16 +40,18 @@ bool unit_has_other_node(const Tree& tree, const PlacementSnapshot& snapshot, co
 }
 
 // The required groups must be wanted online. The fence also takes them down, so they need another node too.
-bool could_run_elsewhere(const Tree& tree, const PlacementSnapshot& snapshot, const std::string& group,
-                         NodeId node) {
+bool could_run_elsewhere(const Tree& tree, NodeSet members, const PlacementSnapshot& snapshot,
+                         const std::string& group, NodeId node) {
   std::set<std::string> seen{group};
   for (std::vector<std::string> open{group}; !open.empty();) {
     const std::string name = open.back();
     open.pop_back();
     const Tree::Key& key = tree.key(group_path(name));
     const auto facts = failover::read_group(tree, name);
-    const bool stays_failed = name != group && facts.failed && !(facts.stuck() && facts.owner == node);
-    if (stays_failed || !failover::wanted_online(tree, facts, tree.resources_of(name)) ||
+    const bool keeps_owner = facts.owner != node && members.contains(facts.owner);
+    const bool stays_down = keeps_owner ? failover::stays_down(tree, name, members)
+                                        : facts.failed && !(facts.stuck() && facts.owner == node);
+    if ((name != group && stays_down) || !failover::wanted_online(tree, facts, tree.resources_of(name)) ||
         ((name == group || key.get(group::Owner) == node.value) &&
          !unit_has_other_node(tree, snapshot, name, node)))
       return false;
@@ -102,7 +104,7 @@ FenceNeed fence_need(const Tree& tree, NodeSet members, NodeId node, uint64_t wa
     if (group.maintenance || !key.get(group::CausesFence) || !is_blocked_by(tree, group, node, is_member))
       continue;
     if (!snapshot) snapshot.emplace(tree, members, wall_ms, nullptr);
-    if (could_run_elsewhere(tree, *snapshot, name, node)) need.groups.push_back(name);
+    if (could_run_elsewhere(tree, members, *snapshot, name, node)) need.groups.push_back(name);
   }
   if (need.groups.empty()) return need;
   if (const auto device = trusted_fence_device(tree, node); !device)
