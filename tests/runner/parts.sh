@@ -168,7 +168,7 @@ part_crash_points() {
 part_mutants() {
   install_packages python3 git
   /usr/bin/python3 tests/mutants/replacements.py build/mutants
-  (cd build/mutants && build release holdfast-sim core_quorum_test quorum_disk_test)
+  (cd build/mutants && build release holdfast-sim core_quorum_test core_update_test quorum_disk_test)
   /usr/bin/python3 -u tests/simulation/mutants.py "$@"
 }
 

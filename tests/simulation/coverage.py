@@ -60,7 +60,7 @@ NOT_SIMULATED = (
     "daemon/core/failover/placement/placement_text.cc",
 )
 UNIT_TEST = re.compile(r"_test\.cc$|/tests/")
-PRESETS = ("--administrator", "--policy", "--daily", "--network", "--relations", "--fencing", "--mirror", "--nvme")
+PRESETS = ("--administrator", "--policy", "--daily", "--network", "--relations", "--fencing", "--mirror", "--nvme", "--witnesses")
 NEVER = re.compile(r"HOLDFAST_ASSERT|__builtin_unreachable")
 
 

@@ -27,6 +27,8 @@ UNIT_TESTS = {
     "replay_across_a_seam": ("core_quorum_test", "Damage*"),
     # Needs a target that fails every retry of one query, and then executes the next command.
     "asks_again_for_abort": ("quorum_disk_test", "LunExecutor.WhetherATakeoverAborts*"),
+    # Needs a restarted node that reuses the number of a request before the recovery has committed that request.
+    "answers_another_life": ("core_update_test", "Updates.ARestartedNode*"),
     # Need an exact order of commands on several witnesses.
     **dict.fromkeys(["equal_promise_counts", "votes_without_promise", "votes_over_promise", "higher_epoch_wins", "validates_before_taking",
                      "one_witness_proves", "silent_is_unchanged", "longest_log_wins", "catch_up_shows_epoch_early", "change_needs_one_set",

@@ -17,7 +17,7 @@ namespace {
 class Members;
 
 struct Member : private QuorumEvents, private UpdateEvents {
-  Member(Members& all, int id);
+  Member(Members& all, int id, Incarnation incarnation = Incarnation{1});
   void pass();
   // Asks for a new key; the answer is in `answer`.
   void ask(const std::string& key);
@@ -25,6 +25,7 @@ struct Member : private QuorumEvents, private UpdateEvents {
 
   Members& all;
   const NodeId id;
+  const Incarnation incarnation;
   std::deque<LunOp> orders;
   LunQueue lane;
   QuorumManager quorum;
@@ -63,16 +64,19 @@ class Members {
   Member& operator[](int id) { return *members[static_cast<size_t>(id - 1)]; }
 
   // The first node is the quorum owner. Nodes outside the view are dead.
-  void install(std::vector<uint64_t> ids) {
+  void announce(const std::vector<uint64_t>& ids) {
     View view;
     view.epoch = Epoch{++epoch};
     view.owner = NodeId{ids.front()};
-    for (uint64_t id : ids) view.members[NodeId{id}] = Incarnation{id};
+    for (uint64_t id : ids) view.members[NodeId{id}] = members[id - 1]->incarnation;
     alive = view.set();
     sent.clear();
     for (NodeId id : alive)
       (*this)[static_cast<int>(id.value)].updates.on_view(view, id == view.owner ? &superblock : nullptr,
                                                           now);
+  }
+  void install(const std::vector<uint64_t>& ids) {
+    announce(ids);
     run(Duration::milliseconds(200));
     for (NodeId id : alive) EXPECT_TRUE((*this)[static_cast<int>(id.value)].updates.ready()) << id.value;
   }
@@ -101,13 +105,14 @@ class Members {
   Instant now{1'000'000'000};
 };
 
-Member::Member(Members& all, int number)
+Member::Member(Members& all, int number, Incarnation incarnation)
     : all(all),
       id{static_cast<uint64_t>(number)},
+      incarnation(incarnation),
       lane([this](LunOp op) { orders.push_back(std::move(op)); }),
-      quorum({.cluster_id = "c1", .tag = 7, .self = id, .incarnation = Incarnation{id.value}}, lane, *this),
+      quorum({.cluster_id = "c1", .tag = 7, .self = id, .incarnation = incarnation}, lane, *this),
       log(lane),
-      updates(id, Incarnation{id.value}, log, *this) {
+      updates(id, incarnation, log, *this) {
   lane.set_now(all.now);
   quorum.start(all.now);
 }
@@ -197,6 +202,22 @@ TEST(Updates, AReceivedUpdateSurvivesItsOwner) {
   members.run(soon);
   EXPECT_TRUE(members[3].answer && *members[3].answer);
   for (int id : {2, 3}) EXPECT_TRUE(members[id].has("apps")) << id;
+}
+
+// Both requests have the number 1. The recovery commits the first, so the second must be refused.
+TEST(Updates, ARestartedNodeDoesNotGetTheAnswerOfItsEarlierIncarnation) {
+  Members members;
+  members.install({1, 2, 3});
+  members.deaf.add(NodeId{3});
+  members[3].ask("apps");
+  members.run(soon);
+  members.deaf = {};
+  members.members[2] = std::make_unique<Member>(members, 3, Incarnation{2});
+  members.announce({1, 2, 3});
+  members[3].ask("apps");
+  members.run(soon);
+  ASSERT_TRUE(members[3].answer && members[3].has("apps"));
+  EXPECT_FALSE(members[3].answer->has_value());
 }
 
 TEST(Updates, ABulkTransactionTakesAStepForEachStage) {
