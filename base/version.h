@@ -1,6 +1,6 @@
-// Versions that this build speaks. Every protocol and format carries [min, max] or its own version; a
-// cluster's *functional level* (in the database) decides which updates may be issued. N joins N-1, N and N+1;
-// N+2 is refused.
+// Versions that this build speaks. Every protocol and format carries [min, max] or its own version.
+// Two nodes can join if their ranges overlap. The cluster's *functional level*, which the database stores,
+// decides which updates may be issued.
 //
 // Only version.cc has the values, so the upgrade tests can simulate later releases by replacing one object
 // file.
@@ -12,7 +12,7 @@
 namespace holdfast {
 
 extern const uint32_t protocol_version_max;
-extern const uint32_t protocol_version_min;  // the previous release is still understood
+extern const uint32_t protocol_version_min;  // the oldest protocol that is still understood
 constexpr uint32_t client_version_min = 2;   // clients of this API version are supported permanently
 extern const uint32_t functional_level_max;
 extern const uint32_t functional_level_min;

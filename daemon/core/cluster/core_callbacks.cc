@@ -1,4 +1,5 @@
 // The callbacks by which the managers notify each other.
+#include "base/text/counted.h"
 #include "core/cluster/core.h"
 #include "model/codes/released_text.h"
 #include "model/fencing/resets.h"
@@ -29,7 +30,8 @@ void Core::on_arbitrated(const ArbitrationResult& result) {
   std::string cause =
       result.reason.empty() ? fmt::format("arbitration took {} us", result.contest.us()) : result.reason;
   if (result.retries > 0)
-    cause += fmt::format("; retried {} times, last error: {}", result.retries, result.retry_reason);
+    cause +=
+        fmt::format("; retried {}, last error: {}", counted(result.retries, "time"), result.retry_reason);
   event("QUORUM_STATE", "epoch " + std::to_string(result.epoch.value), "", outcome, cause);
   membership_.on_arbitrated(result, now_);
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/text/counted.h"
 #include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/policy.h"
 #include "model/fencing/resets.h"
@@ -235,8 +236,9 @@ void Executor::ask_for_failover(const GroupFacts& group, const Resources& resour
     if (!facts.persistent.value_or(group.persistent) ||
         !failover::failure_moves_group(host_.database(), group, facts))
       continue;
-    failover_asked_[group.name] = fmt::format("resource '{}' failed {} times: {}", facts.name,
-                                              local.machine.failures(), local.machine.message());
+    failover_asked_[group.name] =
+        fmt::format("resource '{}' failed {}: {}", facts.name, counted(local.machine.failures(), "time"),
+                    local.machine.message());
     return;
   }
 }

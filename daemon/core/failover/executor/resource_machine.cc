@@ -94,7 +94,7 @@ void ResourceMachine::on_report(const monitor::Report& report, const ResourceFac
   if (suspension_changed)
     events_.push_back({"RESOURCE_HELD", "", report.held() ? "held" : "released",
                        report.held() ? "this node has lost contact with the cluster (lease expired)"
-                                     : "the lease was renewed"});
+                                     : "the resource is no longer suspended"});
   if (!is_active()) return;
   if (report.error() != 0 && !has_failed()) error_ = static_cast<ErrorCode>(report.error());
   if (is<Online>() && now - online_since_ >= proven_after) retries_ = 0;
@@ -157,7 +157,8 @@ void ResourceMachine::on_offline(const monitor::Report& report, Instant now) {
   const bool expects_answer = terminating != nullptr ? !terminating->hangs : is<Stopping>() && !has_failed();
   if (expects_answer && !is_solicited(report)) return;
   if (report.dirty()) {
-    message_ = fmt::format("stopped by force: {}", report.message());
+    message_ = report.message();
+    if (message_.find("by force") == std::string::npos) message_.insert(0, "stopped by force: ");
     events_.push_back({"RESOURCE_DIRTY", "", "Offline", message_});
   }
   if (has_failed()) return fail(message_);

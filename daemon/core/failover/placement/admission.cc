@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/text/counted.h"
 #include "base/text/shell_word.h"
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
@@ -112,8 +113,8 @@ std::string threshold_problem(const Situation& now, const Move& move) {
     threshold = static_cast<uint64_t>(std::max(2, node_ids(now.tree).size()) - 1);
   const uint64_t count = recent_failovers(key, now.wall_ms);
   if (!is_kind(move, {failure, retry}) || count < threshold) return {};
-  return fmt::format("the group failed over {} times within FailoverPeriod (FailoverThreshold {})", count,
-                     threshold);
+  return fmt::format("the group failed over {} within FailoverPeriod (FailoverThreshold {})",
+                     counted(count, "time"), threshold);
 }
 
 PlacementCause cause_of(const Situation& now, const Move& move, const GroupFacts& group) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text/counted.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/scheduler/group_scheduler.h"
 #include "model/properties/bounds.h"
@@ -48,8 +49,8 @@ void GroupScheduler::count_departures() {
     edit.set(path, node::DepartedJoins, departure.joins)
         .set(path, node::Departures, count)
         .set(path, node::DeparturesSince, since);
-    std::string cause =
-        fmt::format("node '{}' left unexpectedly, {} times within an hour", node_name(tree, id), count);
+    std::string cause = fmt::format("node '{}' left unexpectedly, {} within an hour", node_name(tree, id),
+                                    counted(count, "time"));
     if (threshold != 0 && count >= threshold && duration_ms != 0) {
       edit.set(path, node::QuarantinedUntil, now_ms + duration_ms);
       cause += ": it gets groups only when no other node can take them (QuarantineThreshold)";

@@ -3,6 +3,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "base/text/counted.h"
 #include "check/cluster/drill.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/cli.h"
@@ -43,12 +44,9 @@ Json to_json(const std::optional<TakeoverTime>& time) {
 }
 
 std::string takeover_text(const TakeoverTime& time) {
-  const auto count = [](size_t n, const char* what) {
-    return std::to_string(n) + " " + what + (n == 1 ? "" : "s");
-  };
   const std::string seconds = fmt::format("{:.1f} s", static_cast<double>(time.expected.ms()) / 1000);
   return fmt::format("a failover would take about {} (measured: {})", seconds,
-                     count(time.failovers + time.moves, time.failovers != 0 ? "failover" : "move"));
+                     counted(time.failovers + time.moves, time.failovers != 0 ? "failover" : "move"));
 }
 
 Json to_json(const std::string& group, const std::vector<Verdict>& verdicts,

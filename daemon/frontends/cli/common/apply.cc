@@ -3,6 +3,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "base/text/counted.h"
 #include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
@@ -32,8 +33,7 @@ void print_changes(Context& c, const api::Apply& changes) {
 Result<api::Response> validate_and_submit(Context& c, client::Client& client, const api::Apply& changes,
                                           bool dry_run, int* declined) {
   if (changes.commands().empty()) return api::Response();
-  const std::string count =
-      fmt::format("{} change{}", changes.commands_size(), changes.commands_size() == 1 ? "" : "s");
+  const std::string count = counted(changes.commands_size(), "change");
   const auto submit = [&](bool only_validate) {
     const Progress progress(c, client, (only_validate ? "Validating " : "Applying ") + count);
     return submit_changes(client, changes, only_validate);
