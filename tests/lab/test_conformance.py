@@ -17,7 +17,7 @@ LAB = {"nodes": 1, "nets": ("san",), "luns": (128, 128)}
 PROGRAM = "/usr/local/bin/iscsi_conformance"
 
 #: May be skipped: they need a target of their own that they can stop, freeze or restart.
-NEEDS_OWN_TARGET = ("SessionTest.", "HelperTest.", "ChapTest.", "AddressingTest.", "RedirectTest.")
+NEEDS_OWN_TARGET = ("SessionTest.", "HelperTest.", "ChapTest.", "MutualChapTest.", "AddressingTest.", "RedirectTest.")
 
 
 @pytest.fixture(scope="module")

@@ -320,7 +320,8 @@ def test_dump(lab: Lab, tmp_path: Path) -> None:
         lab.nodes[0].resume()
     names = {p.name for p in where.iterdir()}
     assert {"node1.console", "node2.journal", "node2.state", "storage.journal", "bridges.txt"} <= names
-    assert "not to be had" in (where / "node1.journal").read_text()
+    assert "not to be had" in (where / "node1.state").read_text()
+    assert "node1 kernel: Linux version" in (where / "node1.journal").read_text()  # read from its disk
 
 
 def test_nothing_stays_behind() -> None:
