@@ -116,11 +116,11 @@ def test_thin_volumes_and_snapshots(cluster, extra_volumes):
     owner.check("echo more >/srv/shop/more")
     # Set-ups of old, where lvm.conf says which groups a boot may activate.
     other.check("printf 'activation {\n  volume_list = [ \"other\" ]\n}\n' >>/etc/lvm/lvmlocal.conf")
-    earlier = other.check("holdfast log -n 20").splitlines()
+    earlier = owner.journal("-b -u holdfastd").splitlines()
     other.check(f"holdfast --wait 60 group move {GROUP} {other.name}", timeout=90)
     assert volumes_of(owner) == ""
     other.check(f"for volume in thin mirrored cached; do dd if=/dev/zero of=/dev/{GROUP}/$volume count=8 conv=fsync,nocreat || exit; done")
-    assert not [line for line in other.check("holdfast log -n 20").splitlines() if "force" in line and line not in earlier]
+    assert not [line for line in owner.journal("-b -u holdfastd").splitlines() if "RESOURCE_DIRTY" in line and line not in earlier]
     other.check(f"grep -q more /srv/shop/more && lvextend -q -L +8M {GROUP}/pool && lvremove -qy {GROUP}/before {GROUP}/picture", timeout=90)
     assert "allow_changes_with_duplicate_pvs" not in other.check("holdfast cluster status")
 
