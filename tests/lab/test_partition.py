@@ -50,7 +50,7 @@ def test_on_a_partition(lab):
     n1.run(f"holdfast --wait 60 group offline db; holdfast resource set files Device={part}; holdfast --wait 60 group online db --node node1", timeout=200)
     n1.wait("the data is there", "grep -q precious /srv/db/data", 30)
     # Whoever follows that advice loses what is on the partition.
-    assert "mkfs" not in told, told
+    assert "mkfs" not in told and "group prepare" not in told, told
 
 
 def test_it_grows_with_its_disk(lab):
