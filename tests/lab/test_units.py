@@ -95,7 +95,7 @@ def test_what_systemd_does_not_notice(cluster):
     owner, _ = cluster.owner_and_other("old")
     assert "hollow.service has no long-running process" in first.check("holdfast cluster status")
     owner.check("kill $(cat /sys/fs/cgroup/system.slice/script.service/cgroup.procs)")
-    owner.wait("it is noticed", "journalctl -u holdfastd -g 'All processes of script.service are gone'")
+    owner.wait("it is noticed", "journalctl -u holdfastd -g 'All processes of script.service have exited'")
     owner.wait("it runs again", "test -n \"$(cat /sys/fs/cgroup/system.slice/script.service/cgroup.procs)\"")
 
 
