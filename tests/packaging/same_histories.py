@@ -7,7 +7,7 @@ import shlex
 import subprocess
 import sys
 
-KINDS = ([], ["--administrator"], ["--policy"], ["--daily"], ["--network"], ["--relations"], ["--fencing"], ["--nvme"],
+KINDS = ([], ["--administrator"], ["--policy"], ["--daily"], ["--network"], ["--relations"], ["--fencing"], ["--nvme"], ["--mirror"], ["--witnesses"],
          ["--mixed", "--expected", str(pathlib.Path(__file__).resolve().parents[1] / "expected_failures")])
 
 
