@@ -163,7 +163,6 @@ def test_one_machine_with_a_file_for_the_quorum(installed):
     assert node.check("ls /etc/holdfast").strip()
     node.check("cd /root && apt-get install -y ./holdfast_*.deb", timeout=180)
     destroyed = node.run("holdfast cluster destroy --yes", timeout=120)
-    # The lab mounts /var/lib/holdfast from the node's own disk, so that the empty directory itself cannot go.
-    assert destroyed.rc == 0 or "Cannot remove /var/lib/holdfast (Device or resource busy)" in destroyed.err, destroyed
+    assert destroyed.rc == 0, destroyed
     # .seeded is the lab's mark of a disk that it has filled.
     assert node.check("find /etc/holdfast /var/lib/holdfast -type f ! -name .seeded 2>/dev/null; true") == ""
