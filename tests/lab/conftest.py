@@ -38,6 +38,10 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     outcome = yield
     report = outcome.get_result()  # type: ignore[attr-defined]
     item.stash.setdefault(_report_key, {})[report.when] = report
+    if report.failed:  # pytest shows the cause only at the end of the run, which can take hours
+        folder = _artifacts(item.nodeid.rpartition("/")[2])
+        folder.mkdir(parents=True, exist_ok=True)
+        (folder / f"failure-in-{report.when}.txt").write_text(report.longreprtext)
     if report.when == "setup" and report.failed:
         _failed_setups.add(item.module.__name__)  # type: ignore[attr-defined]
 
