@@ -15,8 +15,7 @@ README = (config.REPOSITORY / "README.md").read_text()
 
 #: Run in the guest: libraries that the installed programs load, but whose packages `Depends` does not pull in.
 CLOSURE = r"""
-import functools, re, subprocess, sys
-@functools.cache
+import pathlib, re, subprocess
 def out(*argv): return subprocess.run(argv, capture_output=True, text=True).stdout
 depends, provides = {}, {}
 for line in out("dpkg-query", "-W", "-f", "${Package}|${Pre-Depends},${Depends}|${Provides}|${Essential}\n").splitlines():
@@ -34,6 +33,8 @@ while todo:
         if real in depends and real not in seen:
             seen.add(real)
             todo += depends[real]
+owners = {path.removeprefix("/usr"): files.stem.split(":")[0] for files in pathlib.Path("/var/lib/dpkg/info").glob("*.list")
+          for path in files.read_text().splitlines() if ".so" in path}
 missing = set()
 for path in out("dpkg", "-L", "holdfast").split():
     if not re.search(r"/s?bin/|\.so$|holdfast-monitor$", path): continue
@@ -41,8 +42,8 @@ for path in out("dpkg", "-L", "holdfast").split():
         if "not found" in line: missing.add(path + ": " + line.strip())
         found = re.search(r"=> (/\S+)", line)
         if not found: continue
-        owners = out("dpkg", "-S", found[1]) or out("dpkg", "-S", "/usr" + found[1]) or out("dpkg", "-S", found[1].removeprefix("/usr"))
-        if not owners or owners.split(":")[0] not in seen: missing.add(path + " needs " + found[1] + " of " + (owners or "nobody"))
+        owner = owners.get(found[1].removeprefix("/usr"), "no package")
+        if owner not in seen: missing.add(path + " needs " + found[1] + " of " + owner)
 print("\n".join(sorted(missing)))
 """
 
