@@ -1,6 +1,6 @@
 """The figures of the release, measured in network namespaces: `./run bench [SECTION …] [--rounds N] [--json FILE]`.
 
-Sections: move powerloss groups smallest arbitration join killed hung partition frozen forgot locker away garbage idle updates keys files stress
+Sections: move powerloss groups smallest join killed hung partition frozen forgot locker away garbage idle updates keys files stress
 groups500 drain among sweep idle100 floor short-timeouts short-timeouts-stress sixteen scrape scale clients clients10000 unit thousand witnesses.
 Without a section: all but `scale`, `smallest`, `stress` and `short-timeouts-stress` (up to half an hour each). Every section prints its figure
 and fails loudly; the exit status is the number of sections that failed. Run it on a machine that does nothing else.
@@ -673,14 +673,14 @@ def main() -> int:
     failed = 0
     for name in options.sections or [s for s in ALL if s not in LONG]:
         function, rounds = ALL[name]
-        began = time.monotonic()
+        began, earlier = time.monotonic(), set(FIGURES) - {name}
         try:
             function(options.rounds or rounds)
         except (Failure, OSError, subprocess.SubprocessError, socket.error) as error:
             failed += 1
             report(name, failed=str(error).splitlines()[0] if str(error) else repr(error))
         else:
-            failed += FIGURES.get(name, {}).get("held") is False  # a median or a share beyond its bar
+            failed += any(FIGURES[figure].get("held") is False for figure in FIGURES.keys() - earlier)
         print(f"{'':12}({name}: {time.monotonic() - began:.0f} s)", flush=True)
         if options.json:
             pathlib.Path(options.json).write_text(json.dumps(FIGURES, indent=1) + "\n")
