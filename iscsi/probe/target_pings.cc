@@ -1,5 +1,6 @@
 #include "iscsi/probe/target_pings.h"
 
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -45,7 +46,7 @@ bool answers_as_linux_target(const Attachment& path) {
 
 std::string measure(Attachment path, bool is_identified) {
   // A login with the number of another session would end that session.
-  path.isid_qualifier = 0x400000 | static_cast<uint32_t>(gettid());
+  path.isid_qualifier = 0x400000 | static_cast<uint32_t>(syscall(SYS_gettid));
   if (!is_identified && !answers_as_linux_target(path)) return {};
   const auto session = stay_silent(path, login_limit, silent_session_max);
   if (session && session->was_ended) return {};
