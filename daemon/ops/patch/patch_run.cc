@@ -216,7 +216,7 @@ Status Patch::show_plan(const api::Status& status) const {
     tell(node, "plan",
          (moves.empty() ? "has no group to move" : "groups move: " + join(moves, ", ")) +
              "; then: " + line_of(record_.command) + reboot +
-             (node == own_ && *reboot ? "(you must reboot this node yourself)" : ""));
+             (node == own_ && *reboot ? " (you must reboot this node yourself)" : ""));
   }
   return {};
 }
