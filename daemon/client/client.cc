@@ -66,6 +66,16 @@ struct Client::Connection {
     return node.empty() ? "holdfastd" : fmt::format("holdfastd on node '{}'", node);
   }
 
+  // Returns the id of the request.
+  Result<uint64_t> send_request(api::Request request, Instant deadline) {
+    request.set_id(next_id++);
+    request.set_version_min(protocol_version_min);
+    request.set_version_max(protocol_version_max);
+    request.set_client(program);
+    RETURN_IF_ERROR(send_frame(request.SerializeAsString(), deadline));
+    return request.id();
+  }
+
   Status send_frame(const std::string& payload, Instant deadline) {
     if (fd < 0) return fail(closed());
     const Status sent =
@@ -166,12 +176,8 @@ void Client::while_waiting(std::function<bool()> advances) {
 Result<api::Response> Client::call(api::Request request, Duration timeout) {
   Instant deadline = uptime_now() + timeout;
   Connection& c = *connection_;
-  request.set_id(c.next_id++);
-  request.set_version_min(protocol_version_min);
-  request.set_version_max(protocol_version_max);
-  request.set_client(c.program);
   if (c.remote) disk::find_named_disks(&request);  // the service of this machine does it for its clients
-  RETURN_IF_ERROR(c.send_frame(request.SerializeAsString(), deadline));
+  HOLDFAST_TRY(const uint64_t id, c.send_request(std::move(request), deadline));
   for (;;) {
     const Instant until = c.advances ? std::min(deadline, uptime_now() + advance_check_interval) : deadline;
     auto response = c.receive(until);
@@ -183,7 +189,7 @@ Result<api::Response> Client::call(api::Request request, Duration timeout) {
       c.drop();  // its late answer must not be taken for the next one
       return response;
     }
-    if (response->id() != request.id() && response->id() != 0) continue;
+    if (response->id() != id && response->id() != 0) continue;
     if (response->error() != 0)
       return fail(error_code_from(response->error()), response->message(), 0, response->hint());
     return response;
@@ -293,14 +299,26 @@ Status Client::subscribe_to_changes(Duration timeout) {
 }
 
 Status Client::subscribe(const api::Subscribe& wanted, Duration timeout) {
-  Connection& c = *connection_;
   api::Request request;
-  request.set_id(c.next_id++);
-  request.set_version_min(protocol_version_min);
-  request.set_version_max(protocol_version_max);
-  request.set_client(c.program);
   *request.mutable_subscribe() = wanted;
-  return c.send_frame(request.SerializeAsString(), uptime_now() + timeout);
+  RETURN_IF_ERROR(connection_->send_request(std::move(request), uptime_now() + timeout));
+  return {};
+}
+
+// The stream has no end mark. holdfastd answers a later request for the status only after the past events.
+Result<std::vector<api::Event>> Client::past_events(const api::Subscribe& wanted, Duration timeout) {
+  const Instant deadline = uptime_now() + timeout;
+  RETURN_IF_ERROR(subscribe(wanted, timeout));
+  api::Request request;
+  request.mutable_status()->set_overview(true);
+  HOLDFAST_TRY(const uint64_t last, connection_->send_request(std::move(request), deadline));
+  for (std::vector<api::Event> events;;) {
+    HOLDFAST_TRY(auto response, connection_->receive(deadline));
+    if (response.id() == last) return events;
+    if (response.error() != 0)
+      return fail(error_code_from(response.error()), response.message(), 0, response.hint());
+    if (response.has_event()) events.push_back(std::move(*response.mutable_event()));
+  }
 }
 
 Result<api::Event> Client::next_event(Duration timeout) {

@@ -131,6 +131,21 @@ TEST(Client, EventsComeOneByOne) {
   EXPECT_GE(c->descriptor(), 0);
 }
 
+TEST(Client, SilenceDoesNotEndThePastEvents) {
+  for (const bool answers : {true, false}) {
+    FakeService service([&](const api::Request& request) {
+      std::vector<api::Response> out(request.has_subscribe() || answers ? 1 : 0);
+      if (request.has_subscribe()) out[0].mutable_event()->set_number(1);
+      return out;
+    });
+    auto client = Client::connect(service.path(), soon, "test");
+    ASSERT_TRUE(client);
+    const auto events = client->past_events({}, answers ? soon : Duration::milliseconds(400));
+    ASSERT_EQ(events.has_value(), answers);
+    EXPECT_TRUE(answers ? events->size() == 1 : events.error().code == ErrorCode::timeout);
+  }
+}
+
 // The configuration of a node whose service plays `phase`; none: it does not run.
 struct Host {
   explicit Host(std::string phase, std::vector<NodeConfig::Peer> peers = {})

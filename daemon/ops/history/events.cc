@@ -22,14 +22,14 @@ Result<api::Subscribe> select_events(const std::vector<std::string>& kinds, bool
 
 Status read_events(client::Client& client, const api::Subscribe& selection, bool follow,
                    const std::function<bool(const api::Event&)>& consume) {
-  RETURN_IF_ERROR(client.subscribe(selection, service_timeout));
-  // The history is complete when the stream falls silent.
-  const Duration timeout = follow ? Duration::seconds(3600) : Duration::milliseconds(300);
-  while (true) {
-    const auto event = client.next_event(timeout);
-    if (!event && event.error().code != ErrorCode::timeout) return fail(event.error());
-    if (event ? !consume(*event) : !follow) return {};
+  if (follow) {
+    RETURN_IF_ERROR(client.subscribe(selection, service_timeout));
+    return client.for_each_event(consume);
   }
+  HOLDFAST_TRY(const auto events, client.past_events(selection, service_timeout));
+  for (const auto& event : events)
+    if (!consume(event)) break;
+  return {};
 }
 
 std::string json_line(const api::Event& event) {

@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "model/database/access.h"
 #include "model/properties/secrets.h"
+#include "ops/history/events.h"
 #include "ops/session/files.h"
 #include "ops/session/redact.h"
 #include "ops/session/service.h"
@@ -160,13 +161,11 @@ void collect_from_service(Result<client::Client> client, Collection& parts) {
   auto tree = client->read_tree("", service_timeout);
   if (tree) hide_what_is_not_public(&*tree);
   tree ? parts.json("database.json", to_json(*tree)) : parts.missing("database.json", tree.error().text());
-  auto sent = client->subscribe(true, service_timeout);
   std::ostringstream events;
-  for (int i = 0; sent && i < 100000; ++i) {
-    auto event = client->next_event(Duration::milliseconds(300));
-    if (!event) break;
-    print_event(events, *event);
-  }
+  const Status sent = read_events(*client, *select_events({}, true), false, [&](const api::Event& event) {
+    print_event(events, event);
+    return true;
+  });
   sent ? parts.text("events.txt", events.str()) : parts.missing("events.txt", sent.error().text());
 }
 

@@ -70,6 +70,8 @@ class Client {
   // Turns this connection into a stream of events, beginning with those the service still has when `history`.
   Status subscribe(bool history, Duration timeout);
   Status subscribe(const api::Subscribe& wanted, Duration timeout);
+  // Subscribes, and returns all events that holdfastd sends for the past.
+  Result<std::vector<api::Event>> past_events(const api::Subscribe& wanted, Duration timeout);
   // Only what says that a status has changed: for whoever asks for the next one then.
   Status subscribe_to_changes(Duration timeout);
   // The next event. `timeout` without one: Error timeout, and the stream goes on. An event with dropped() > 0

@@ -181,7 +181,8 @@ TEST(Output, ShowAndList) {
 }
 
 TEST(Output, EventsOneALine) {
-  FakeService service([](const api::Request&) {
+  FakeService service([](const api::Request& request) {
+    if (!request.has_subscribe()) return std::vector<api::Response>(1);
     std::vector<api::Response> out(2);
     out[0].mutable_event()->set_kind("GROUP_STATE");
     out[0].mutable_event()->set_object("web");
