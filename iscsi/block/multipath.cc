@@ -69,6 +69,19 @@ Status enlarge_multipath(const std::string& device, Duration limit) {
   return ask_multipathd({"resize", "map", map_name(device)}, limit);
 }
 
+bool has_read_only_map(const Device& device) {
+  const auto is_read_only = [](const std::string& node) {
+    return attribute(block_folder(node) + "/ro") == "1";
+  };
+  return !device.multipath.empty() && is_read_only(device.multipath) &&
+         !std::ranges::all_of(device.paths, is_read_only);
+}
+
+Status make_map_writable(const Device& device, Duration limit) {
+  if (!has_read_only_map(device)) return {};
+  return ask_multipathd({"reload", "map", map_name(device.multipath)}, limit);
+}
+
 void stop_queueing(const Device& device) {
   static constexpr Duration every = Duration::milliseconds(300), limit = Duration::seconds(2);
   if (device.multipath.empty()) return;

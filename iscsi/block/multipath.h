@@ -24,6 +24,11 @@ Status leave_out_path(const std::string& path, Duration limit);
 Status take_in_path(const std::string& path, Duration limit);
 // `device`: "/dev/dm-2". Its paths have grown already.
 Status enlarge_multipath(const std::string& device, Duration limit);
+// multipathd loads a read-only table when it adds a read-only path, and keeps that table when the path
+// becomes writable. False if all paths are read-only, as for a LUN that the array protects.
+bool has_read_only_map(const Device& device);
+// Reloads such a map. Call it after set_read_only().
+Status make_map_writable(const Device& device, Duration limit);
 
 // Requests that find no working path fail from now on instead of waiting for one: whoever uses a lost disk
 // can end only so. Until a path works again, or nobody uses the disk any more; multipathd, which sets its own

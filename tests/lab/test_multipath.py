@@ -86,3 +86,32 @@ def test_it_moves(cluster):
         owner.check(f"holdfast --wait 60 group move {GROUP} {other.name}", timeout=90)
         writes(other, 20)
         assert registered(other) == len(paths(other))
+
+
+def is_table_read_only(node) -> bool:
+    return "READ-ONLY" in node.check("dmsetup info $(multipathd show maps raw format %n)")
+
+
+def add_path(node) -> None:
+    count = len(paths(node)) + 1
+    node.check(ADD, timeout=90)
+    node.wait("the map has the path", f"test $(multipathd show paths format '%m' | grep -c mpath) = {count}", 60)
+
+
+def test_a_path_that_appears_on_a_standby_does_not_keep_the_disk_read_only(cluster):
+    """The same happens at each boot. A write gate would hide the read-only map."""
+    owner, standby = cluster.owner_and_other(GROUP)
+    standby.check("systemctl stop holdfastd && rmmod holdfast && echo 'install holdfast /bin/true' >/etc/modprobe.d/no-holdfast.conf && "
+                  "systemctl start holdfastd", timeout=180)
+    cluster.wait_all()
+    add_path(standby)
+    assert is_table_read_only(standby)
+    owner.check(f"holdfast --wait 60 group move {GROUP} {standby.name}", timeout=90)
+    assert not is_table_read_only(standby) and "holdfast-gate" not in standby.check("dmsetup table")
+    writes(standby, 30)
+
+    standby.check("holdfast resource offline files --yes", timeout=90)
+    add_path(standby)
+    standby.wait("the online disk is writable again", "test $(blockdev --getro /dev/mapper/mpatha) = 0", 60)
+    standby.check("holdfast resource online files", timeout=90)
+    writes(standby, 31)

@@ -181,7 +181,7 @@ class PhysicalDisk : public sdk::Instance {
       device_ = device;
     }
     keep_to_registered_paths(device);
-    RETURN_IF_ERROR(set_read_only(device, false, gate_limit));
+    RETURN_IF_ERROR(make_writable(device));
     // It may have grown while another node had it; a file system that is larger than its disk is not mounted.
     if (auto grown = grow(*worker, device, ""); !grown) host_.warn(grown.error().text());
     token_ = context.gate_token();
@@ -388,6 +388,14 @@ class PhysicalDisk : public sdk::Instance {
     }
   }
 
+  // A write gate also works on a read-only map, so a failed reload does not fail the disk.
+  Status make_writable(const Device& device) {
+    RETURN_IF_ERROR(set_read_only(device, false, gate_limit));
+    if (const Status reloaded = make_map_writable(device, gate_limit); !reloaded)
+      host_.warn(reloaded.error().text() + "; trying again");
+    return {};
+  }
+
   // Follows a LUN that was enlarged: its paths, their map and the write gate.
   Status grow(LunWorker& worker, const Device& device, const std::string& gate) {
     if (!device.kernel()) return {};
@@ -487,6 +495,9 @@ class PhysicalDisk : public sdk::Instance {
       host_.info(fmt::format("Path {} to the disk works again.", path));
     }
     if (one_more || map_is_behind_) keep_to_registered_paths(*now);
+    // The udev rule protects a new path unless the disk is mounted or has a write gate.
+    if (has_read_only_map(*now) && !host_.cancelled())
+      if (const Status done = make_writable(*now); !done) host_.warn(done.error().text());
   }
 
   // What dependents use: the write gate where the kernel has one, else the disk itself.

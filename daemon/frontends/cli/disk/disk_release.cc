@@ -12,6 +12,7 @@
 #include "frontends/cli/disk/disk_resource.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_name.h"
+#include "iscsi/block/multipath.h"
 #include "iscsi/nvme/keys.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/clear_all.h"
@@ -93,7 +94,10 @@ int disk_release(Context& context, const ReleaseOptions& given) {
   // A disk of the cluster is read-only where it is offline.
   const auto identity = disk::identify(o.device);
   if (auto found = identity.and_then([](const auto& id) { return disk::find_device(id); }); found)
-    if (auto opened = disk::set_read_only(*found, false, release_timeout); !opened)
+    if (auto opened = disk::set_read_only(*found, false, release_timeout).and_then([&] {
+          return disk::make_map_writable(*found, release_timeout);
+        });
+        !opened)
       return refuse(opened.error());
   if (context.json)
     print_json(context.out, Json{{"device", shown}, {"was_reserved", !free}});
