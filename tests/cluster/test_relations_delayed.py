@@ -239,3 +239,12 @@ def test_a_changed_resource_names_the_groups_that_stop(s, properties, change):
     s.add("app", "n2", "Requires=db")
     s.run("resource offline x")
     assert "'app'" in s.run(f"resource set {change}").stdout
+
+
+def test_a_changed_virtual_ip_warns_of_the_configuration_of_its_services(s):
+    s.run("group create g PersistentState=0")
+    create(s.n1, "ip", "g", "ip-address", "Address=10.99.0.1", "PrefixLength=24")
+    create(s.n1, "db", "g", "script", f"Script={s.script}", "Dependencies=ip")
+    for warns in (True, False):
+        done = s.run("resource set ip Address=10.99.0.2")
+        assert ("'db' may name the old address 10.99.0." in done.stdout + done.stderr) == warns

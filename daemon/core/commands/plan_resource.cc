@@ -374,6 +374,13 @@ Status Planner::resource_set() {
     pending.insert(known != nullptr ? std::string(known->name) : p.name());
   }
   if (!changes_online) return {};
+  if (const std::string path = parameters_path(object_), old = tree_.get(path, ip_address::Address);
+      tree_.get(key, resource::Type) == ip_address::type_name && edited(path).get(ip_address::Address) != old)
+    if (const auto users = lookup_.dependents_of(object_); !users.empty())
+      add_remark(
+          fmt::format("Warning: the configuration of {} may name the old address {}, for example in "
+                      "listen_addresses or bind-address. Change it on every node before the next start",
+                      quoted_list(users), old));
   const bool changed = !edit_.empty();
   drop(key, resource::EndedGeneration);  // The last owner ran other settings.
   if (effective_resource_state(tree_, context_.members, object_) == ResourceState::offline) return {};
