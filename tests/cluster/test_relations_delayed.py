@@ -248,3 +248,10 @@ def test_a_changed_virtual_ip_warns_of_the_configuration_of_its_services(s):
     for warns in (True, False):
         done = s.run("resource set ip Address=10.99.0.2")
         assert ("'db' may name the old address 10.99.0." in done.stdout + done.stderr) == warns
+
+
+def test_a_forced_deletion_names_the_removed_relations(s):
+    s.add("db", "n1")
+    s.add("app", "n1", "Requires=db")
+    s.run("group offline db")
+    assert "Requires of group 'app'" in s.run("group delete db --force").stdout

@@ -174,6 +174,8 @@ Status Planner::remove_relations_to_group() {
     if (!property.empty() && !command_.force())
       return refuse(ErrorCode::busy, fmt::format("{} of group '{}' names the group", property, other),
                     "Remove the relation first, or add --force to remove it too");
+    if (!property.empty())
+      add_remark(fmt::format("Removed the group from {} of group '{}'", property, other));
   }
   return {};
 }

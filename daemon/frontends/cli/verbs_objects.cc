@@ -139,7 +139,7 @@ void add_group_verbs(CLI::App* root, Registry& r) {
   add_properties(v, o, false);
   v = change(r, group, "delete", "Delete a group that is offline",
              "  holdfast group offline web && holdfast group delete web --force", &o, group_delete);
-  v->add_flag("--force", o->force, "Also delete its resources");
+  v->add_flag("--force", o->force, "Also delete its resources, and the relations that name it");
   v = change(r, group, "set", "Change properties",
              "  holdfast group set web FailoverThreshold=5 FailbackWindowStart=22 FailbackWindowEnd=6\n"
              "  holdfast group set web --unset FailbackWindowStart",
