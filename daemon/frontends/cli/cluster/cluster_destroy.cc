@@ -65,7 +65,8 @@ std::string left_elsewhere(const Context& context, const NodeConfig& c) {
   auto client = client::Client::connect(socket_here(context), Duration::seconds(2), "holdfast");
   auto status = client ? client->status(Duration::seconds(5)) : Result<api::Status>(fail(client.error()));
   if (!status || (status->nodes().empty() && !core::is_evicted(*status)))
-    return fmt::format("If another node still lists '{}' as a member, {}.", c.node_name, evict);
+    return fmt::format("If another node still lists '{}' with the id {}, {}.", c.node_name, c.node.value,
+                       evict);
   const bool others = std::any_of(status->nodes().begin(), status->nodes().end(),
                                   [&](const auto& node) { return node.name() != c.node_name; });
   return others ? fmt::format("The other nodes still list '{}' as a member. Log in to one of them, and {}.",
