@@ -35,10 +35,11 @@ void LeaseEnforcement::prolong(Instant until) {
 }
 
 // Returns true if a longer lease exists, and the grant expires before the next heartbeat. With a short lease,
-// the normal pace would suspend resources between grants.
+// the normal pace would suspend resources between grants. The next grant also needs time to arrive.
 bool LeaseEnforcement::lapses(Instant granted, Instant now) const {
   const Instant lease = membership_.lease_until();
-  return now + membership_.timing().heartbeat_interval >= granted && granted < lease && now < lease;
+  const Timing& timing = membership_.timing();
+  return now + timing.heartbeat_interval + grant_early(timing) >= granted && granted < lease && now < lease;
 }
 
 // During a regroup, grants are sent at every heartbeat interval. Otherwise they are sent at every second
