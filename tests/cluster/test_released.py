@@ -105,6 +105,15 @@ def released(request, tmp_path) -> pathlib.Path:
 
 
 @pytest.mark.long
+def test_this_cli_reads_the_past_events_of_a_release(released):
+    with Cluster(1, builds={1: released}) as c:
+        (node,) = c.nodes
+        for number in range(10):
+            node.cli("group", "create", f"group{number}")
+            assert f"group{number}" in node.exec(BUILD / "bin/holdfast", "--socket", node.socket, "events", "--json").stdout
+
+
+@pytest.mark.long
 def test_a_release_refuses_a_quorum_with_witnesses(released):
     with WitnessCluster(2, quorum="lun", builds={1: released, 2: released}) as c:
         n1 = c.nodes[0]
