@@ -99,7 +99,7 @@ def add_path(node) -> None:
 
 
 def test_a_path_that_appears_on_a_standby_does_not_keep_the_disk_read_only(cluster):
-    """The same happens at each boot. A write gate would hide the read-only map."""
+    """A boot also adds paths. A write gate would hide the read-only map."""
     owner, standby = cluster.owner_and_other(GROUP)
     standby.check("systemctl stop holdfastd && rmmod holdfast && echo 'install holdfast /bin/true' >/etc/modprobe.d/no-holdfast.conf && "
                   "systemctl start holdfastd", timeout=180)

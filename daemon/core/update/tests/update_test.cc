@@ -17,7 +17,7 @@ namespace {
 class Members;
 
 struct Member : private QuorumEvents, private UpdateEvents {
-  Member(Members& all, int id, Incarnation incarnation = Incarnation{1});
+  Member(Members& all, int id, Incarnation incarnation);
   void pass();
   // Asks for a new key; the answer is in `answer`.
   void ask(const std::string& key);
@@ -58,7 +58,8 @@ class Members {
     disk::Checkpoint empty;
     empty.set_generation(1);
     lun.write(checkpoint_offset_bytes, encode_checkpoint(empty));
-    for (int id = 1; id <= 3; ++id) members.push_back(std::make_unique<Member>(*this, id));
+    for (int id = 1; id <= 3; ++id)
+      members.push_back(std::make_unique<Member>(*this, id, Incarnation{static_cast<uint64_t>(id)}));
     run(Duration::milliseconds(100));
   }
   Member& operator[](int id) { return *members[static_cast<size_t>(id - 1)]; }
@@ -212,7 +213,7 @@ TEST(Updates, ARestartedNodeDoesNotGetTheAnswerOfItsEarlierIncarnation) {
   members[3].ask("apps");
   members.run(soon);
   members.deaf = {};
-  members.members[2] = std::make_unique<Member>(members, 3, Incarnation{2});
+  members.members[2] = std::make_unique<Member>(members, 3, Incarnation{4});
   members.announce({1, 2, 3});
   members[3].ask("apps");
   members.run(soon);
