@@ -61,13 +61,17 @@ def test_either_path_may_fail(cluster):
     assert cluster.wait_owner(cluster.nodes[0], GROUP) is owner
 
 
+def add_path(node) -> None:
+    count = len(paths(node)) + 1
+    node.check(ADD, timeout=90)
+    node.wait("the map has the path", f"test $(multipathd show paths format '%m' | grep -c mpath) = {count}", 60)
+
+
 def test_a_path_that_is_added_writes_at_once(cluster):
     owner = cluster.wait_owner(cluster.nodes[0], GROUP)
     old = paths(owner)
-    owner.check(ADD, timeout=90)
-    new = set(paths(owner)) - set(old)
-    assert len(new) == 1
-    owner.wait("it is one more path", "test $(multipathd show paths format '%m' | grep -c mpath) = 3", 60)
+    add_path(owner)
+    assert len(set(paths(owner)) - set(old)) == 1
     assert registered(owner) == 3
     for path in old:
         owner.check(f"echo offline >/sys/block/{path.removeprefix('/dev/')}/device/state")
@@ -90,12 +94,6 @@ def test_it_moves(cluster):
 
 def is_table_read_only(node) -> bool:
     return "READ-ONLY" in node.check("dmsetup info $(multipathd show maps raw format %n)")
-
-
-def add_path(node) -> None:
-    count = len(paths(node)) + 1
-    node.check(ADD, timeout=90)
-    node.wait("the map has the path", f"test $(multipathd show paths format '%m' | grep -c mpath) = {count}", 60)
 
 
 def test_a_path_that_appears_on_a_standby_does_not_keep_the_disk_read_only(cluster):
