@@ -181,8 +181,9 @@ class Node:
         assert self.process is None
         (self.folder / "run/starts").unlink(missing_ok=True)  # whom a test kills does not crash again and again
         groups = ["sh", "-c", CONTROL_GROUP, self.ns] if self.cluster.control_groups else []
+        (self.folder / "run").mkdir(exist_ok=True)  # This directory and the umask are those of holdfastd.service.
         self.process = subprocess.Popen([*self.inside, *groups, str(self.build / "bin/holdfastd"), "--config", str(self.config)],
-                                        stdout=open(self.log, "a"), stderr=subprocess.STDOUT, start_new_session=True)
+                                        stdout=open(self.log, "a"), stderr=subprocess.STDOUT, start_new_session=True, umask=0o077)
 
     def runs(self, program: pathlib.Path) -> bool:
         """Whether a process of this node has `program` in its command line."""

@@ -315,6 +315,13 @@ def test_a_file_system_with_errors_is_checked_on_request(node, device, tmp_path)
     assert not has_errors()
 
 
+def test_every_user_reaches_a_new_mount_point(node, device):
+    node.sh("mkdir -m 711 /srv/old")
+    start(node, "MountPoint=/srv/old/new/newer/data")
+    node.exec("runuser", "-u", "nobody", "ls", "/srv/old/new/newer/data")
+    assert node.exec("stat", "-c", "%a", "/srv/old").stdout == "711\n"
+
+
 def test_the_check_of_a_file_system_times_out(node, device, tmp_path):
     run("debugfs", "-w", "-R", "ssv state 3", device)
     make_tool_hang(node, "e2fsck", tmp_path)

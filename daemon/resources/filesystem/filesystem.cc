@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <cstdlib>
-#include <filesystem>
 #include <mutex>
 
 #include "base/text/shell_word.h"
@@ -82,11 +81,7 @@ class Filesystem : public sdk::Instance {
       RETURN_IF_ERROR(
           check_file_system(node, type, settings.check_limit, host_.pending("Checking " + node + ".")));
     RETURN_IF_ERROR(refuse_to_hide_mounts(settings.mount_point));  // after the check, which can take minutes
-    std::error_code error;
-    std::filesystem::create_directories(settings.mount_point, error);
-    if (error)
-      return fail(ErrorCode::io, fmt::format("Cannot create the mount point {}", settings.mount_point),
-                  error.value());
+    RETURN_IF_ERROR(create_mount_point(settings.mount_point));
     RETURN_IF_ERROR(host_.record("mount", settings.mount_point, fs::device_number_text(device)));
     {
       std::lock_guard lock(mutex_);

@@ -1,9 +1,11 @@
 #include "prepare.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <vector>
 
 #include "base/io/read_file.h"
@@ -69,6 +71,23 @@ Status refuse_to_hide_mounts(const std::string& mount_point) {
           ErrorCode::busy,
           fmt::format("Cannot mount on {}: that would hide the mount on {}", mount_point, mount.mount_point),
           0, "Put both file systems into one group, or unmount the inner file system");
+  return {};
+}
+
+Status create_mount_point(const std::string& mount_point) {
+  std::filesystem::path path;
+  for (const auto& name : std::filesystem::path(mount_point)) {
+    path /= name;
+    if (access(path.c_str(), F_OK) == 0) continue;
+    // All threads share the umask, but a helper process has its own.
+    const auto create = [&] {
+      umask(0);
+      return mkdir(path.c_str(), 0755) == 0 || errno == EEXIST ? 0 : errno;
+    };
+    HOLDFAST_TRY(const int error, run_in_helper(create, look_limit, "creating " + path.string()));
+    if (error != 0)
+      return fail(ErrorCode::io, fmt::format("Cannot create the mount point {}", mount_point), error);
+  }
   return {};
 }
 

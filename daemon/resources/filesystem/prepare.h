@@ -18,6 +18,8 @@ Result<std::string> choose_partition(const std::string& disk, const disk::Partit
 Status refuse_when_mounted(dev_t device, const std::string& node, const std::string& mount_point);
 // Fails if a file system is mounted below `mount_point`.
 Status refuse_to_hide_mounts(const std::string& mount_point);
+// Creates the missing directories of the path with mode 0755, regardless of the umask.
+Status create_mount_point(const std::string& mount_point);
 
 // The type to mount with: what the super block says, which must be what was asked for ("auto" = either).
 Result<std::string> decide_type(const std::string& node, const std::string& wanted);
