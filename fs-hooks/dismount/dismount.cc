@@ -39,7 +39,7 @@ void add_holders(std::vector<Holder>& list, const std::vector<Holder>& holders) 
 
 // Returns false after a timeout. Other errors are only reported, because the dismount must continue.
 bool flush_in_time(dev_t device, const DismountSettings& settings) {
-  const Status flushed = sync_file_system(device, settings.flush, settings.keep_waiting);
+  const Status flushed = thaw_and_flush(device, settings.flush, settings.keep_waiting);
   if (flushed || flushed.error().code == ErrorCode::not_found) return true;
   settings.progress(flushed.error().text());
   return flushed.error().code != ErrorCode::timeout;

@@ -102,8 +102,13 @@ Status uncover(dev_t device, Duration limit) {
   return {};
 }
 
-Status sync_file_system(dev_t device, Duration limit, const KeepWaiting& keep_waiting) {
-  return call_on_file_system(device, "flush", syncfs, limit, keep_waiting);
+Status thaw_and_flush(dev_t device, Duration limit, const KeepWaiting& keep_waiting) {
+  const auto thaw_and_sync = [](int fd) {
+    // FITHAW fails unless the file system is frozen. syncfs() reports a broken device.
+    (void)ioctl(fd, _IOWR('X', 120, int), 0);
+    return syncfs(fd);
+  };
+  return call_on_file_system(device, "flush", thaw_and_sync, limit, keep_waiting);
 }
 
 Status shut_down(dev_t device, Duration limit) {

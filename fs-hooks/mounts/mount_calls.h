@@ -17,8 +17,9 @@ Status unmount_all(dev_t device, int flags, Duration limit, const KeepWaiting& k
 // Detaches the mounts that are stacked on a mount point of the device. Their file systems keep working.
 Status uncover(dev_t device, Duration limit);
 
-// Writes all dirty data of the file system to its device.
-Status sync_file_system(dev_t device, Duration limit, const KeepWaiting& keep_waiting);
+// Ends an fsfreeze, and writes all dirty data to the device. A file system that is unmounted while frozen
+// stays active, and keeps its device in use.
+Status thaw_and_flush(dev_t device, Duration limit, const KeepWaiting& keep_waiting);
 // Stops an ext4 or XFS file system until it is unmounted. Synced data stays, and each later call gets EIO.
 Status shut_down(dev_t device, Duration limit);
 

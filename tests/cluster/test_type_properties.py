@@ -322,6 +322,17 @@ def test_every_user_reaches_a_new_mount_point(node, device):
     assert node.exec("stat", "-c", "%a", "/srv/old").stdout == "711\n"
 
 
+def test_a_frozen_file_system_stops_and_starts(node, device):
+    start(node)
+    node.exec("fsfreeze", "--freeze", "/srv/data")
+    try:
+        stop(node)
+        start(node)
+        node.exec("touch", "/srv/data/written")
+    finally:
+        node.sh(f"mkdir /srv/thaw && mount {device} /srv/thaw; fsfreeze --unfreeze /srv/thaw; umount /srv/thaw")
+
+
 def test_the_check_of_a_file_system_times_out(node, device, tmp_path):
     run("debugfs", "-w", "-R", "ssv state 3", device)
     make_tool_hang(node, "e2fsck", tmp_path)
