@@ -333,6 +333,18 @@ def test_a_frozen_file_system_stops_and_starts(node, device):
         node.sh(f"mkdir /srv/thaw && mount {device} /srv/thaw; fsfreeze --unfreeze /srv/thaw; umount /srv/thaw")
 
 
+def test_an_ext4_error_raises_a_warning_until_the_repair(node, device):
+    def warns() -> bool:
+        return any("has found errors in the file system" in warning for warning in node.status()["warnings"])
+
+    start(node, "MountOptions=errors=continue", "LooksAlivePollInterval=200")
+    pathlib.Path("/sys/fs/ext4", pathlib.Path(device).name, "trigger_fs_error").write_text("test")
+    wait_for("the status warns", warns)
+    stop(node)
+    start(node)
+    assert not warns()
+
+
 def test_the_check_of_a_file_system_times_out(node, device, tmp_path):
     run("debugfs", "-w", "-R", "ssv state 3", device)
     make_tool_hang(node, "e2fsck", tmp_path)

@@ -102,15 +102,16 @@ class Filesystem : public sdk::Instance {
       std::lock_guard lock(mutex_);
       errors_ = errors_found(device);
     }
+    warnings_.clear();
+    if (!provided.warning.empty()) add_warning(provided.warning);
     if (const std::string why =
             turn_on_quotas(type, settings.options.data, settings.mount_point, settings.mount_limit);
         !why.empty())
-      host_.warn(fmt::format("Cannot enable quotas on {}: {}. Check the quota options in MountOptions",
-                             settings.mount_point, why));
+      add_warning(fmt::format("Cannot enable quotas on {}: {}. Check the quota options in MountOptions",
+                              settings.mount_point, why));
     host_.publish("MountPoint", settings.mount_point);
     host_.publish("Device", node);
     host_.publish_if_set("Chosen", choice.record);
-    if (!provided.warning.empty()) host_.publish("Warning", provided.warning);
     host_.publish("FileSystemType", type);
     return fmt::format("{} ({}) is mounted on {}.", node, type, settings.mount_point);
   }
@@ -255,6 +256,13 @@ class Filesystem : public sdk::Instance {
     return {};
   }
 
+  // The status shows the text until the resource stops.
+  void add_warning(const std::string& text) {
+    host_.warn(text);
+    if (warnings_.find(text) == std::string::npos) append_item(warnings_, ". ", text);
+    host_.publish("Warning", warnings_);
+  }
+
   // ext4 goes on after an error where it was told to (errors=continue, the default of mkfs).
   Status look_at_errors(dev_t device, const Settings& settings) {
     const uint64_t found = errors_found(device);
@@ -266,9 +274,9 @@ class Filesystem : public sdk::Instance {
       std::lock_guard lock(mutex_);
       errors_ = found;
     }
-    host_.warn(
+    add_warning(
         fmt::format("The kernel has found errors in the file system on {}, which is still mounted. Take it "
-                    "offline soon. {}.",
+                    "offline soon. {}",
                     settings.mount_point, repair_advice("ext4")));
     return {};
   }
@@ -295,7 +303,8 @@ class Filesystem : public sdk::Instance {
   }
 
   sdk::Host host_;
-  std::mutex mutex_;  // guards what follows
+  std::string warnings_;  // only serialized calls use it
+  std::mutex mutex_;      // guards what follows
   Settings settings_;
   dev_t device_ = 0;
   bool active_ = false;
