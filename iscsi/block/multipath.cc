@@ -9,6 +9,8 @@
 
 #include "base/io/read_file.h"
 #include "base/process/process.h"
+#include "base/system/distribution.h"
+#include "base/text/shell_word.h"
 #include "base/time/clock.h"
 #include "iscsi/block/disk_name.h"
 #include "kmod/user/maps.h"
@@ -50,6 +52,16 @@ bool awaits_multipath(const Device& device, const std::string& root) {
          std::ranges::any_of(read_lines(root + "/etc/multipath/wwids"), [&](const std::string& line) {
            return line.starts_with('/') && line.ends_with(end);
          });
+}
+
+std::string missing_map_warning(const Device& device) {
+  if (!device.kernel() || device.paths.size() < 2 || !device.multipath.empty()) return {};
+  return fmt::format(
+      "Disk {} has {} paths but no multipath map, so the loss of one path can fail it. While the disk is "
+      "offline on the node, run there (package {}): multipath -a {} && multipath",
+      device.identity, device.paths.size(), distribution_value("multipath"),
+      shell_word(device.identity.starts_with("naa.") ? "3" + device.identity.substr(4)
+                                                     : device.paths.front()));
 }
 
 bool is_path_of(const std::string& device, const std::string& path) {

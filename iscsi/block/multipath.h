@@ -17,6 +17,9 @@ constexpr Duration multipath_map_within = Duration::seconds(60);
 // empty, or a copy of / in tests.
 bool awaits_multipath(const Device& device, const std::string& root = "");
 
+// Returns a warning with its remedy if the disk has several paths but no map, and otherwise an empty string.
+std::string missing_map_warning(const Device& device);
+
 // `device`: "/dev/dm-2".
 bool is_path_of(const std::string& device, const std::string& path);
 // `path`: "/dev/sdb". multipathd does it; an error has its words.

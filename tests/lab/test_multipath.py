@@ -113,3 +113,21 @@ def test_a_path_that_appears_on_a_standby_does_not_keep_the_disk_read_only(clust
     standby.wait("the online disk is writable again", "test $(blockdev --getro /dev/mapper/mpatha) = 0", 60)
     standby.check("holdfast resource online files", timeout=90)
     writes(standby, 31)
+
+
+def test_a_disk_without_a_map_warns_until_the_hint_is_followed(cluster):
+    """A LUN that is added after the setup is not registered with multipath."""
+    owner, standby = cluster.owner_and_other(GROUP)
+
+    def warnings() -> list[str]:
+        return [warning for warning in cluster.status(owner)["warnings"] if "no multipath map" in warning]
+
+    standby.check(f"multipath -f mpatha && multipath -w 3{cluster.lab.storage.luns[1].naa}", timeout=60)
+    assert "no multipath map" in owner.run("holdfast cluster check", timeout=180).out
+    owner.check(f"holdfast --wait 60 group move {GROUP} {standby.name}", timeout=90)
+    (warning,) = cluster.wait("the status warns", warnings)
+    owner.check(f"holdfast --wait 60 group move {GROUP} {owner.name}", timeout=90)
+    standby.check(warning.rpartition(": ")[2], timeout=60)
+    owner.check(f"holdfast --wait 60 group move {GROUP} {standby.name}", timeout=90)
+    assert not warnings()
+    writes(standby, 40)

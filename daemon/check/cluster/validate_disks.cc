@@ -78,6 +78,7 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
                                   "holdfast disk grow {}",
                                   shell_word(disk->resource())));
     if (is_quorum) continue;
+    if (disk->nvme_host_id().empty() && !disk->advice().empty()) report->warn(node, "disks", disk->advice());
     if (disk->working_paths() < disk->paths())
       add(fmt::format("Only {} of {} paths to {} work", disk->working_paths(), disk->paths(), what),
           "Check the cables, switches and array ports: multipath -ll; iscsiadm -m session -P 3; nvme "

@@ -14,6 +14,7 @@
 #include "check/probes/question.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_size.h"
+#include "iscsi/block/multipath.h"
 #include "iscsi/block/nvme_controllers.h"
 #include "iscsi/block/storage_system.h"
 #include "iscsi/probe/target_pings.h"
@@ -83,6 +84,7 @@ api::NodePreflight look_at_disk(const Look::Disk& asked) {
     if (paths.working == 0) out.set_error("no path to the disk works");
     return seen;
   }
+  out.set_advice(disk::missing_map_warning(*device));
   // A command to a disk in use could consume the unit attention that its writer needs.
   if (asked.held() && device->kernel()) {
     out.set_size_bytes(disk::bytes_of(device->node()));

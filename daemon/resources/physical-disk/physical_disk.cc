@@ -8,7 +8,6 @@
 
 #include "acquire.h"
 #include "base/disk_identity.h"
-#include "base/system/distribution.h"
 #include "base/text/shell_word.h"
 #include "base/time/clock.h"
 #include "fs-hooks/mounts/fstab.h"
@@ -56,14 +55,6 @@ nvme::Records nvme_records(const sdk::Context& context) {
 
 std::string initiator_of(const sdk::Context& context) {
   return context.text("InitiatorName", default_disk_initiator(context.node_name()));
-}
-
-std::string how_to_combine_paths(const Device& device, const sdk::Context& context) {
-  return fmt::format("{} the disk with: multipath -a {} && multipath",
-                     sdk::installed(context, "multipathd")
-                         ? "Stop the resource, and register"
-                         : "Install " + distribution_value("multipath") + ", stop the resource, and register",
-                     device.paths.front());
 }
 
 Result<std::shared_ptr<LunWorker>> worker_for(const std::vector<std::string>& paths,
@@ -170,6 +161,7 @@ class PhysicalDisk : public sdk::Instance {
         NvmeDisk::prepare(device, nvme_records(context), &claim, [host = host_] { host.request_check(); }));
     HOLDFAST_TRY(const Taken taken, take(*worker, claim, nvme.get()));
     note_unshared_paths(taken, working);
+    publish_warning(device);
     type_ = taken.type;
     joined_.clear();
     for (size_t i = 0; i < working.size(); ++i)
@@ -365,12 +357,16 @@ class PhysicalDisk : public sdk::Instance {
       unshared_.insert(paths[index]);
       append_item(names, ", ", shown_device(paths[index]));
     }
-    host_.publish_if_set("Warning",
-                         names.empty()
-                             ? taken.warning
-                             : fmt::format("The disk cannot be fenced, because these paths do not share "
+    fencing_warning_ = names.empty() ? taken.warning
+                                     : fmt::format(
+                                           "The disk cannot be fenced, because these paths do not share "
                                            "its reservation: {}. Use the same single gateway on all nodes",
-                                           names));
+                                           names);
+  }
+
+  void publish_warning(const Device& device) {
+    host_.publish_if_set("Warning",
+                         fencing_warning_.empty() ? missing_map_warning(device) : fencing_warning_);
   }
 
   // A path that is away now may not write when it comes back, until it is registered. dm-multipath would use
@@ -471,6 +467,7 @@ class PhysicalDisk : public sdk::Instance {
     if (!device.kernel()) return;
     const auto now = find_paths(device.identity);
     if (!now) return;
+    publish_warning(*now);
     const std::set<std::string> working(now->paths.begin(),
                                         now->paths.begin() + static_cast<long>(now->working));
     std::erase_if(joined_, [&](const auto& path) { return !working.contains(path); });
@@ -506,9 +503,6 @@ class PhysicalDisk : public sdk::Instance {
     if (!device.kernel()) return device.identity;
     if (const auto advice = nvme_advice(nvme_controllers(device.paths.front())); !advice.empty())
       host_.warn(fmt::format("Disk {}: {}", device.identity, advice));
-    if (device.working > 1 && device.multipath.empty())
-      host_.warn(fmt::format("Disk {} has {} paths, but only one is used. {}", device.identity,
-                             device.working, how_to_combine_paths(device, context)));
     if (context.gate_token() == 0) return device.node();
     const std::string name = gates::gate_name(device.identity, context.generation(), context.gate_token());
     // Of an attempt that ended half way.
@@ -567,7 +561,7 @@ class PhysicalDisk : public sdk::Instance {
   std::set<std::string> joined_;    // paths that are registered
   std::set<std::string> unshared_;  // paths that have reservations of their own, and are never registered
   bool map_is_behind_ = false;      // multipathd has not done what it was told about one
-  std::string resource_, gate_device_;
+  std::string resource_, gate_device_, fencing_warning_;
   uint64_t token_ = 0, generation_ = 0;  // of the write gate
 
   std::mutex mutex_;  // guards what follows
