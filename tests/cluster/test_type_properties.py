@@ -379,6 +379,16 @@ def test_a_holder_loses_its_files_or_is_killed(node, device):
         wait_for_log(node, "The orderly stop failed")
 
 
+def test_a_dismount_fails_while_the_unmounted_device_is_in_use(node, device):
+    node.sh(f"mkdir /srv/data && mount {device} /srv/data")
+    with holder(node):
+        node.exec("umount", "--lazy", "/srv/data")
+        refused = node.cli("disk", "dismount", device, "--yes", check=False)
+        assert refused.returncode == 1 and "in use without a mount" in refused.stderr
+        node.cli("disk", "dismount", device, "--explain")
+    wait_for("the device is free", lambda: node.cli("disk", "dismount", device, "--yes"))
+
+
 @pytest.fixture
 def hanging_disk(node, tmp_path):
     """Creates the resource `r` on a loop device. Yields a context manager, during which no write to that device completes."""

@@ -126,7 +126,12 @@ int disk_dismount(Context& context, const DismountOptions& given) {
       print_json(context.out, to_json(o.device, before));
     else
       print(context.out, o.device, before);
-    return exit_ok;
+    if (o.explain || !before.active) return exit_ok;
+    context.err << fmt::format(
+        "Cannot dismount {}: the device is in use without a mount. Stop its users. If the file system was "
+        "unmounted while frozen, mount it again and run: fsfreeze --unfreeze MOUNTPOINT\n",
+        shown_device(o.device));
+    return exit_failed;
   }
   if (auto config = load_node_config(context.config_path); config && context.socket.empty())
     context.socket = config->socket_path();
