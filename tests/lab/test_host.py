@@ -120,7 +120,7 @@ def test_a_program_gets_nothing_that_is_for_the_service(cluster):
 def test_errors_that_ext4_goes_on_with_are_told(cluster):
     owner, _ = cluster.owner_and_other("records")
     owner.check("echo test >/sys/fs/ext4/$(basename $(findmnt -no SOURCE /mnt/records))/trigger_fs_error")
-    cluster.wait("the journal tells", lambda: "has found errors in the file system" in owner.journal("-b -u holdfastd"), 90)
+    cluster.wait("the journal tells", lambda: "has found errors in the file system" in owner.journal("-b -u holdfastd -p warning"), 90)
 
 
 def test_what_others_write_to_the_journal_is_no_history(cluster):

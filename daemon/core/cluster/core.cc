@@ -292,10 +292,10 @@ void Core::handle(const MonitorSaid& e) {
     lease_enforcement_.on_confirmed(e.monitor, e.message.confirmed());
     maintenance_.look_again();
   }
-  if (e.message.has_log())
-    out_.trace.push_back((e.message.log().resource().empty() ? "monitor" : e.message.log().resource()) +
-                         ": " +
-                         without_secrets_of(tree(), e.message.log().resource(), e.message.log().text()));
+  if (e.message.has_log()) {
+    monitor::LogLine& line = out_.monitor_log.emplace_back(e.message.log());
+    line.set_text(without_secrets_of(tree(), line.resource(), line.text()));
+  }
 }
 void Core::handle(const LoadSampled& e) {
   load_ = e.load;

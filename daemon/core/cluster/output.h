@@ -123,6 +123,7 @@ struct Output {
   // trace
   std::optional<uint64_t> log_level;  // ClusterLogLevel, when it changed
   std::vector<std::string> trace;
+  std::vector<monitor::LogLine> monitor_log;  // without secrets
 };
 
 }  // namespace holdfast::core

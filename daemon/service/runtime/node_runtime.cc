@@ -171,6 +171,10 @@ void NodeRuntime::execute(core::Output& o) {
   each(o.subscriptions, [&](auto& subscription) { clients.subscribe(std::move(subscription)); });
   if (alive()) machine.set_timer(o.next_deadline);
   each(o.trace, [&](auto& text) { machine.log(Priority::info, text); });
+  each(o.monitor_log, [&](auto& line) {
+    machine.log(std::clamp(static_cast<Priority>(line.priority()), Priority::error, Priority::info),
+                (line.resource().empty() ? "monitor" : line.resource()) + ": " + line.text());
+  });
   if (o.incarnation_ended && alive()) leave(*o.incarnation_ended);
 }
 
