@@ -86,8 +86,11 @@ Problems problems_of(const api::Status& status) {
       add_problem(warning_problem(status, warning), &problems);
   }
   for (const auto& group : status.groups()) {
+    // In maintenance, a restart by hand looks like a short failure.
+    const Onset of_failure =
+        group.maintenance() || status.maintenance() ? Onset::after_delay : Onset::at_once;
     if (failed_groups.contains(group.name()))
-      add_problem(group_problem(Onset::at_once, status, group, "failed"), &problems);
+      add_problem(group_problem(of_failure, status, group, "failed"), &problems);
     else if (offline_groups.contains(group.name()))
       add_problem(group_problem(Onset::after_delay, status, group, "should be online, but is offline"),
                   &problems);

@@ -198,6 +198,13 @@ TEST_F(StoryTest, AMoveAfterAnyKindOfFailureIsOneEvent) {
   }
 }
 
+TEST_F(StoryTest, OnlyALastingFailureInMaintenanceIsAnAlert) {
+  status.mutable_groups(0)->set_maintenance(true);
+  set_state(0, "Failed");
+  EXPECT_THAT(look(1), IsEmpty());
+  EXPECT_THAT(look(122), SizeIs(1));
+}
+
 TEST_F(StoryTest, DeletingAFailedGroupResolvesItsAlert) {
   set_state(1, "Failed");
   core::warn(&status, core::warning::group_failed, {.group = "web"}, "failed");
