@@ -173,9 +173,12 @@ void print_quorum(std::ostream& out, const api::Status& s) {
   const std::string key = fmt::format("0x{:016x}", q.key());
   field(out, "Key", q.key() ? key : "none");
   field(out, "Registered", join(q.registered_keys()));
-  field(out, "Log",
-        fmt::format("{} of {} used, last update {}", bytes(q.log_used_bytes()), bytes(q.log_size_bytes()),
-                    q.last_sequence()));
+  // Only the quorum owner knows the size of the log.
+  const std::string usage =
+      q.log_size_bytes() == 0
+          ? ""
+          : fmt::format("{} of {} used, ", bytes(q.log_used_bytes()), bytes(q.log_size_bytes()));
+  field(out, "Log", fmt::format("{}last update {}", usage, q.last_sequence()));
   field(out, "Last write", fmt::format("{} ms ago", q.beacon_age_ms()));
   if (q.last_arbitration_us())
     field(out, "Arbitration", fmt::format("{} us (most recent)", q.last_arbitration_us()));
