@@ -147,4 +147,7 @@ function(holdfast_test name)
   endif()
   add_test(NAME ${name} COMMAND ${ARG_LAUNCHER} ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:${name}> ${filter})
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${labels}")
+  # A finding in a child process does not change the exit status. Some tests crash a plug-in on purpose.
+  set_tests_properties(${name} PROPERTIES ENVIRONMENT_MODIFICATION TSAN_OPTIONS=string_append::atexit_sleep_ms=0
+    FAIL_REGULAR_EXPRESSION "WARNING: ThreadSanitizer;ERROR: AddressSanitizer: [a-z-]*(use-after|buffer-)")
 endfunction()

@@ -262,12 +262,21 @@ Status Service::is_alive() {
   return check_processes();
 }
 
+Service::Lock Service::try_lock_actions(Duration limit) const {
+#ifdef __SANITIZE_THREAD__
+  using Clock =
+      std::chrono::system_clock;  // GCC 12 does not observe a lock with a deadline on another clock.
+#else
+  using Clock = std::chrono::steady_clock;
+#endif
+  return {actions_, Clock::now() + std::chrono::milliseconds(limit.ms())};
+}
+
 // Empty when terminate came meanwhile.
 Service::Lock Service::wait_for_action() const {
-  Lock lock(actions_, std::defer_lock);
-  while (!host_.cancelled() && !lock.try_lock_for(std::chrono::milliseconds(20))) {
-  }
-  return lock;
+  while (!host_.cancelled())
+    if (Lock lock = try_lock_actions(Duration::milliseconds(20))) return lock;
+  return {};
 }
 
 void Service::forget() {

@@ -101,6 +101,7 @@ class Service : public sdk::Instance {
   bool has_processes() const;
   bool frozen() const { return held_ && plan_->on_lapse != OnLapse::keep; }
 
+  Lock try_lock_actions(Duration limit) const;
   Lock wait_for_action() const;
   void track_daemons(pid_t wrapper);
   void begin_watch();

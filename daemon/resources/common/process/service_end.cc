@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <chrono>
 
 #include "base/time/clock.h"
 #include "resources/common/process/service.h"
@@ -24,8 +23,8 @@ Result<sdk::Ended> Service::terminate() {
     std::lock_guard lock(mutex_);
     if (action_ != 0) kill(action_, SIGKILL);
   }
-  Lock actions(actions_, std::defer_lock);
-  if (!actions.try_lock_for(std::chrono::milliseconds(action_limit.ms())))
+  const Lock actions = try_lock_actions(action_limit);
+  if (!actions)
     return fail(ErrorCode::busy,
                 "Cannot stop the resource: one of its actions was killed, but is blocked on a device", 0,
                 "Repair the device, or reboot this node");
