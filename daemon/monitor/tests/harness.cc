@@ -239,7 +239,10 @@ void MonitorProcess::bring_up_for(Duration lease, const std::string& resource, c
   const Instant limit = uptime_now() + Duration::seconds(30);
   do {
     grant_for(lease);
-    report = run(Order::ONLINE, resource, type, parameters);
+    const uint64_t number = order(Order::ONLINE, resource, type, parameters);
+    std::optional<Report> result;
+    while (!(result = result_of(number, 20)) && uptime_now() < limit) grant_for(lease);
+    report = result.value_or(Report());
   } while (report.error() == static_cast<uint32_t>(ErrorCode::not_member) && uptime_now() < limit);
   EXPECT_EQ(report.state(), State::ONLINE) << report.message();
 }

@@ -66,7 +66,7 @@ class MonitorProcess {
              const Parameters& parameters = {}, const std::function<void(Order&)>& edit = {});
   // open + online; fails the test when it does not come online.
   Report bring_up(const std::string& resource, const std::string& type, const Parameters& parameters);
-  // With a lease that soon lapses. It begins when the plug-in is loaded, and anew if it was too short.
+  // Renews a short lease until the resource is online, and then lets the lease expire.
   void bring_up_for(Duration lease, const std::string& resource, const std::string& type,
                     const Parameters& parameters);
 

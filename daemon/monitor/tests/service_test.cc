@@ -143,7 +143,9 @@ esac
 
 TEST_F(Service, StartMayReturnBeforeItRuns) {
   // The daemon says later that it is there.
-  write("on-start", "(sleep 0.5; echo x >$dir/address) & setsid sleep 1000 & exit 0");
+  write("on-start",
+        "(until [ $(grep -c status $dir/asked) -gt 2 ]; do sleep 0.05; done; echo x >$dir/address) & setsid "
+        "sleep 1000 & exit 0");
   write("on-stop", "rm -f $dir/address; exit 0");
   MonitorProcess m({});
   m.bring_up("s", "script", parameters());
@@ -244,8 +246,7 @@ TEST_F(Service, WhatRunsAlreadyIsStartedAnew) {
 
 TEST_F(Service, ItsDaemonsAreFrozenWhenTheLeaseLapses) {
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::seconds(2));
-  m.bring_up("s", "script", parameters());
+  m.bring_up_for(Duration::seconds(2), "s", "script", parameters());
   ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
   // A shell stays in state D if the child of its vfork() has stopped first.
   EXPECT_TRUE(eventually([&] { return strchr("TD", read_process(daemon())->state) != nullptr; }));
@@ -258,8 +259,7 @@ TEST_F(Service, ItsDaemonsAreFrozenWhenTheLeaseLapses) {
 TEST_F(Service, WhatCannotBeFrozenIsStoppedWhenTheLeaseLapses) {
   write("on-start", "echo x >$dir/address; exit 0");
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::seconds(2));
-  m.bring_up("s", "script", parameters());
+  m.bring_up_for(Duration::seconds(2), "s", "script", parameters());
   auto failed = m.wait_state("s", State::FAILED);
   ASSERT_TRUE(failed);
   EXPECT_NE(failed->message().find("no daemon that could be frozen"), std::string::npos) << failed->message();
@@ -269,8 +269,7 @@ TEST_F(Service, WhatCannotBeFrozenIsStoppedWhenTheLeaseLapses) {
 TEST_F(Service, WhatAReservationGuardsIsKept) {
   write("on-start", "echo x >$dir/address; exit 0");
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::seconds(2));
-  m.bring_up("s", "script", parameters({{"OnLeaseLapse", "keep"}}));
+  m.bring_up_for(Duration::seconds(2), "s", "script", parameters({{"OnLeaseLapse", "keep"}}));
   ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
   EXPECT_TRUE(std::filesystem::exists(dir_.file("address")));
   EXPECT_EQ(m.run(Order::OFFLINE, "s").state(), State::OFFLINE);

@@ -28,8 +28,9 @@ esac)");
     std::ofstream(dir_.file(name)) << "#!/bin/sh\ncd " << dir_.path() << "\n" << script << "\n";
     chmod(dir_.file(name).c_str(), 0755);
   }
+  Parameters service() const { return {{"Script", dir_.file("service")}, {"ControlGroup", "off"}}; }
   void start_service(MonitorProcess& monitor) {
-    monitor.bring_up("r", "script", {{"Script", dir_.file("service")}, {"ControlGroup", "off"}});
+    monitor.bring_up("r", "script", service());
     find_worker();
   }
   void find_worker() {
@@ -65,8 +66,8 @@ TEST_P(Workers, AreGoneAfterTheMasterCrashed) {
 
 TEST_P(Workers, AreSuspendedWhenTheLeaseExpires) {
   MonitorProcess monitor({.grant = false});
-  monitor.grant_for(Duration::seconds(2));
-  start_service(monitor);
+  monitor.bring_up_for(Duration::seconds(2), "r", "script", service());
+  find_worker();
   ASSERT_TRUE(monitor.wait_report([](const Report& report) { return report.held(); }));
   EXPECT_TRUE(eventually([&] { return read_process(worker_).value().state == 'T'; }));
 }
