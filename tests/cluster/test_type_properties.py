@@ -330,7 +330,7 @@ def test_a_frozen_file_system_stops_and_starts(node, device):
         start(node)
         node.exec("touch", "/srv/data/written")
     finally:
-        node.sh(f"mkdir /srv/thaw && mount {device} /srv/thaw; fsfreeze --unfreeze /srv/thaw; umount /srv/thaw")
+        node.exec("sh", "-c", f"mount --mkdir {device} /srv/thaw && (fsfreeze --unfreeze /srv/thaw; umount /srv/thaw)")
 
 
 def test_an_ext4_error_raises_a_warning_until_the_repair(node, device):
