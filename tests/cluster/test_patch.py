@@ -64,7 +64,7 @@ def test_it_stops_at_an_instance_that_the_patch_has_broken():
     with Cluster(3) as c, Machines(c) as machines:
         n1, n2, _ = c.nodes
         program = c.folder / "cache"
-        program.write_text(f'#!/bin/sh\nip -o address | grep -qf {c.folder}/broken && exit 1\nexec sleep 1000000\n')
+        program.write_text(f'#!/bin/sh\nip -o address | grep -qf {c.folder}/broken && sleep 2 && exit 1\nexec sleep 1000000\n')
         program.chmod(0o755)
         (c.folder / "broken").touch()
         n1.cli("group", "create", "cache", "Parallel=1", "PersistentState=0")

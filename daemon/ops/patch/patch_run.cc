@@ -25,6 +25,8 @@ constexpr Duration poll_interval = Duration::seconds(2), ask_limit = Duration::s
 constexpr Duration regroup_timeout = Duration::seconds(20);
 // A resource is briefly Failed before it restarts or fails over.
 constexpr Duration lasting_failure = Duration::seconds(10);
+// A broken program is briefly Online before it exits.
+constexpr Duration check_again_after = Duration::seconds(5);
 // The local command has no timeout, because killing it could leave an installation half done.
 constexpr Duration without_end = Duration::seconds(int64_t{365} * 86400);
 constexpr int killed_late = 137;  // The exit status after a timeout.
@@ -358,7 +360,7 @@ Result<std::string> Patch::pending_separation(const api::Status& status) const {
 
 Status Patch::await_services(const std::string& node, bool apart) const {
   Instant failed_since;
-  Status done = wait_until(node, "the services did not recover", [&]() -> Result<std::string> {
+  const auto missing = [&]() -> Result<std::string> {
     const auto status = connect(c_).and_then([](auto client) { return client.status(service_timeout); });
     if (!status) return status.error().text();
     if (status->phase() != "member") return "the membership is changing";
@@ -376,7 +378,13 @@ Status Patch::await_services(const std::string& node, bool apart) const {
     if (!separation->empty() || groups_not_apart(*status).empty()) return separation;
     const auto after = connect(c_).and_then([](auto client) { return client.status(service_timeout); });
     return after ? find_outage(*after, record_.running).text : after.error().text();
-  });
+  };
+  const auto await = [&] { return wait_until(node, "the services did not recover", missing); };
+  Status done = await();
+  if (done && !record_.running.empty()) {
+    sleep_for(check_again_after);
+    done = await();
+  }
   if (!done)
     done.error().hint = "Repair the service, or take it offline. Find it with: holdfast cluster status";
   return done;
