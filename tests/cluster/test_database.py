@@ -6,6 +6,7 @@ import json
 import select
 import subprocess
 
+import pytest
 from administration import as_nobody
 from hfcluster import Cluster, wait_for
 from scenario import make_group, online_on
@@ -188,6 +189,29 @@ def damage(cluster, offset: int, size: int) -> None:
     with open(cluster.target.image, "r+b") as image:
         image.seek(offset)
         image.write(b"\xa5" * size)
+
+
+@pytest.mark.long
+def test_verify_takes_no_new_record_for_damage():
+    """About every fourth check meets an update between two of its reads."""
+    with Cluster(1) as c:
+        (node,) = c.nodes
+        with subprocess.Popen([*node.inside, node.build / "tests/update_load", node.socket, "1", "300", "100"]) as load:
+            try:
+                found = [node.json("quorum", "verify", "--config", str(node.config)) for _ in range(16)]
+            finally:
+                load.kill()
+        assert found[0]["last_sequence"] < found[-1]["last_sequence"]
+        assert [one["problems"] for one in found if one["problems"]] == []
+
+
+def test_verify_finds_damage_in_the_log_of_a_running_cluster():
+    with Cluster(1) as c:
+        (node,) = c.nodes
+        for number in range(20):
+            node.cli("db", "set", "apps/shop", f"Number={number}")
+        damage(c, LOG + 12 * 4096, 4096)
+        assert node.cli("quorum", "verify", "--config", str(node.config), check=False).returncode == 1
 
 
 def test_a_damaged_lun_loses_nothing():

@@ -160,47 +160,20 @@ Status verify_files(Device& device, const disk::Checkpoint& checkpoint, QuorumFi
   return {};
 }
 
-}  // namespace
-
-Result<QuorumContent> inspect_quorum(const NodeConfig& config) {
-  HOLDFAST_TRY(auto device, Device::open(config));
-  return inspect(*device);
-}
-
-Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
-  HOLDFAST_TRY(auto device, Device::open(config));
-  QuorumFindings out;
-  std::optional<core::DiskHeartbeat> disk_heartbeat;
-  for (int look = 0; look < 2; ++look) {
-    if (look > 0) poll(nullptr, 0, beacon_watch_ms);
-    HOLDFAST_TRY(std::string head, device->read(core::head_bytes));
-    out.head = core::decode_superblocks(head);
-    if (head.size() < core::head_bytes || !out.head.valid)
-      return fail(ErrorCode::corrupt,
-                  fmt::format("Cannot verify the quorum on {}: the disk has no valid Holdfast superblock",
-                              device->name()),
-                  0,
-                  "Check that this is the right disk. If so, recreate it from the replica of this node with: "
-                  "holdfast quorum rebuild");
-    auto seen = core::decode_disk_heartbeat(head.data() + core::disk_heartbeat_offset_bytes);
-    out.alive = look > 0 && seen && disk_heartbeat && !(*seen == *disk_heartbeat);
-    if (seen) disk_heartbeat = *seen;
-  }
-  if (out.head.bad_copies > 0) out.problems.push_back("one of the two superblocks cannot be read");
-
-  // What a node does that forms the cluster from it, without its replica.
+// Reads the log like a node that forms the cluster without its replica. Damage is in the status of the result.
+Result<core::RecoveredLog> read_log(Device& device, const disk::Superblock& superblock,
+                                    const core::RecoverOptions& options, uint64_t* used_bytes) {
   std::deque<core::LunOp> orders;
   core::LunQueue lane([&](core::LunOp op) { orders.push_back(std::move(op)); });
   core::LogManager log(lane, [] { return false; });
   std::optional<core::RecoveredLog> found;
-  log.recover(out.head.superblock, {true, nullptr, disk_heartbeat ? disk_heartbeat->logged : 0},
-              [&](core::RecoveredLog result) { found = std::move(result); });
+  log.recover(superblock, options, [&](core::RecoveredLog result) { found = std::move(result); });
   while (!orders.empty()) {
     const core::LunOp op = std::move(orders.front());
     orders.pop_front();
     core::LunResult result;
     result.token = op.token;
-    auto bytes = device->read(op.size_bytes, op.offset_bytes);
+    auto bytes = device.read(op.size_bytes, op.offset_bytes);
     if (bytes) {
       result.data = std::move(*bytes);
     } else {
@@ -212,18 +185,68 @@ Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
   if (!found)
     return fail(ErrorCode::internal,
                 fmt::format("Cannot verify the quorum on {}: reading stopped before the end of the log",
-                            device->name()),
+                            device.name()),
                 0, "Check the path to the disk, and repeat the command");
   if (!found->status && found->status.error().code != ErrorCode::corrupt) return fail(found->status.error());
+  *used_bytes = log.used_bytes();
+  return std::move(*found);
+}
+
+uint64_t last_sequence_of(const core::RecoveredLog& log) {
+  return log.updates.empty() ? log.checkpoint.sequence() : log.updates.back().sequence();
+}
+
+Result<QuorumFindings> verify_once(Device& device) {
+  QuorumFindings out;
+  std::optional<core::DiskHeartbeat> disk_heartbeat;
+  for (int look = 0; look < 2; ++look) {
+    if (look > 0) poll(nullptr, 0, beacon_watch_ms);
+    HOLDFAST_TRY(std::string head, device.read(core::head_bytes));
+    out.head = core::decode_superblocks(head);
+    if (head.size() < core::head_bytes || !out.head.valid)
+      return fail(ErrorCode::corrupt,
+                  fmt::format("Cannot verify the quorum on {}: the disk has no valid Holdfast superblock",
+                              device.name()),
+                  0,
+                  "Check that this is the right disk. If so, recreate it from the replica of this node with: "
+                  "holdfast quorum rebuild");
+    auto seen = core::decode_disk_heartbeat(head.data() + core::disk_heartbeat_offset_bytes);
+    out.alive = look > 0 && seen && disk_heartbeat && !(*seen == *disk_heartbeat);
+    if (seen) disk_heartbeat = *seen;
+  }
+  if (out.head.bad_copies > 0) out.problems.push_back("one of the two superblocks cannot be read");
+
+  const uint64_t logged = disk_heartbeat ? disk_heartbeat->logged : 0;
+  // A thorough reading takes a record after the end for a sign of damage, but a live owner appends records.
+  const auto read = [&](bool thorough) {
+    return read_log(device, out.head.superblock, {thorough, nullptr, logged}, &out.log_used_bytes);
+  };
+  auto found = read(!out.alive);
+  if (found && out.alive && (!found->status || last_sequence_of(*found) < logged)) found = read(true);
+  if (!found) return fail(found.error());
   out.usable = found->status.has_value();
   if (!out.usable) out.problems.push_back(found->status.error().text());
   if (!found->remark.empty()) out.problems.push_back(found->remark);
   out.checkpoint_sequence = found->checkpoint.sequence();
+  out.last_sequence = last_sequence_of(*found);
   out.updates = std::move(found->updates);
-  out.last_sequence = out.updates.empty() ? out.checkpoint_sequence : out.updates.back().sequence();
-  out.log_used_bytes = log.used_bytes();
-  if (out.usable) RETURN_IF_ERROR(verify_files(*device, found->checkpoint, &out));
+  if (out.usable) RETURN_IF_ERROR(verify_files(device, found->checkpoint, &out));
   return out;
+}
+
+}  // namespace
+
+Result<QuorumContent> inspect_quorum(const NodeConfig& config) {
+  HOLDFAST_TRY(auto device, Device::open(config));
+  return inspect(*device);
+}
+
+Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
+  HOLDFAST_TRY(auto device, Device::open(config));
+  HOLDFAST_TRY(auto found, verify_once(*device));
+  // A checkpoint or file that the owner is writing looks damaged.
+  if (found.alive && !found.problems.empty()) return verify_once(*device);
+  return found;
 }
 
 Status wipe_quorum(const NodeConfig& config) {
