@@ -106,4 +106,5 @@ def test_a_known_pacemaker_agent_is_refused(node, agent):
 def test_an_unknown_agent_that_calls_pacemaker_fails_with_that_reason(node):
     create(node, "link", "ethmonitor", "Parameters=interface=a,link_status_only=true", "RestartAction=DontRestart", provider="vendor")
     node.cli("group", "online", "link", check=False)
-    assert "needs Pacemaker" in resource(node, "link")["message"]
+    reason = "may need Pacemaker" if pathlib.Path("/usr/sbin/attrd_updater").exists() else "needs Pacemaker"
+    assert reason in resource(node, "link")["message"]

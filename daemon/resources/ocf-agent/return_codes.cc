@@ -49,7 +49,7 @@ std::string_view missing_pacemaker_command(const program::ActionEnd& end) {
   static constexpr std::string_view commands[] = {"attrd_updater", "cibadmin", "crm_attribute", "crm_master",
                                                   "crm_mon",       "crm_node", "crm_resource"};
   static constexpr std::string_view complaints[] = {"not found", "No such file", "find command",
-                                                    "not connect"};
+                                                    "not connect", "Connection refused"};
   for (const auto& line : end.said) {
     const auto in_line = [&](std::string_view text) { return line.find(text) != std::string::npos; };
     const auto* command = std::ranges::find_if(commands, in_line);
