@@ -196,7 +196,8 @@ def test_a_proxy_from_the_recipient_or_from_the_environment(node, listen, tmp_pa
 
 @pytest.mark.long
 def test_the_snmp_agent_of_pacemaker_reports_a_recovery_with_its_community(node, tmp_path):
-    (agent,) = Unpacked(tmp_path, "pacemaker").folder.rglob("alert_snmp.sh*")
+    agent = tmp_path / "agent"
+    agent.write_bytes(Unpacked(tmp_path, "pacemaker-common").file("usr/share/pacemaker/alerts/alert_snmp.sh.sample").read_bytes())
     agent.chmod(0o755)
     # The agent's own snmptrap call needs MIBs that Debian does not ship.
     recorder, calls = node.folder / "recorder", node.folder / "calls"

@@ -23,6 +23,10 @@ class Unpacked:
         libraries = {str(library.parent) for library in folder.rglob("*.so*")}
         self.environment = {**os.environ, "LD_LIBRARY_PATH": ":".join(sorted(libraries))}
 
+    def file(self, path: str) -> pathlib.Path:
+        """Returns the unpacked file, or the installed file, whose package apt does not download."""
+        return self.folder / path if (self.folder / path).exists() else pathlib.Path("/", path)
+
     def program(self, name: str) -> str:
         """Of those, or of the machine if its package is there already."""
         found = shutil.which(name, path=f"{self.folder}/usr/bin:{self.folder}/usr/sbin:/usr/bin:/usr/sbin")
