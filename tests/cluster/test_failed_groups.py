@@ -147,7 +147,9 @@ def test_a_command_fails_if_a_new_resource_does_not_run_again():
         programs, (n1, n2) = Programs(cluster), cluster.nodes
         programs.add("db")
         n2.sh("touch /run/web.broken")
-        create(n1, "web", "db", "generic-program", f"CommandLine={programs.script} web", "RestartThreshold=0")
+        # Without WaitForReady, a program is Online until it exits, and the command could finish first.
+        script = f"test ! -e /run/web.broken && systemd-notify --ready --no-block && exec {programs.script} web"
+        create(n1, "web", "db", "generic-program", f'CommandLine=/bin/sh -c "{script}"', "WaitForReady=1", "RestartThreshold=0")
         programs.await_nodes(web="n1")
         assert n2.cli("node", "stop", "n1", check=False).returncode == 1
 
