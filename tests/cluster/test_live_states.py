@@ -27,7 +27,8 @@ def metrics(node: Node) -> str:
 
 
 @pytest.mark.long
-def test_a_failure_during_an_outage_of_the_array_is_shown_on_all_nodes():
+@pytest.mark.parametrize("quorum_moves", [False, True])
+def test_a_failure_during_an_outage_of_the_array_is_shown_on_all_nodes(quorum_moves):
     with Cluster(2) as c:
         n1, n2 = c.nodes
         n1.start_app("RestartAction=0", "PossibleOwners=n2")
@@ -42,9 +43,13 @@ def test_a_failure_during_an_outage_of_the_array_is_shown_on_all_nodes():
             wait_for("the failure is shown", lambda: shown(node) == ("Failed",) * 3)  # noqa: B023
         assert 'holdfast_group_state{group="app",state="Failed"} 1' in metrics(n1)
         wait_for("the alert arrives", lambda: alerts.states("group/app"), 60)
+        if quorum_moves:
+            n1.block_portal(c.target.address)
         c.target.thaw()
         wait_for("the LUN answers", lambda: "quorum-degraded" not in warning_codes(n1), 60)
+        assert not quorum_moves or n1.json("quorum", "status")["owner_name"] == "n2"
         n1.cli("group", "online", "app")
+        start_sender(n2)
         assert shown(n1) == shown(n2) == ("Online",) * 3
         wait_for("the alert is resolved", lambda: alerts.states("group/app") == ["firing", "resolved"], 60)
 

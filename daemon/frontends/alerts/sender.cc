@@ -41,6 +41,14 @@ std::set<std::string> ids_in(const AlertState& state) {
   return ids;
 }
 
+// Adds the alerts of `own` that were sent while the database could not store them.
+AlertState with_provisional(AlertState stored, const AlertState& own) {
+  const auto known = ids_in(stored);
+  for (const auto& [serial, record] : own.records)
+    if (record.alert.provisional && !known.contains(record.alert.id)) stored.add(record);
+  return stored;
+}
+
 }  // namespace
 
 Sender::Sender(Options options)
@@ -70,18 +78,25 @@ Status Sender::poll(client::Client& client) {
     if (changes_wait(status)) return {};
     RETURN_IF_ERROR(withdraw_reports(client, snapshot, problems));
   } else {
-    unsaved_ = false;
     own_warnings_.clear();
+    if (unsaved_)
+      outbox_.collect(&state_, snapshot.store.recipients, status.node_name(), snapshot.now, snapshot.wall_ms);
     outbox_.discard();
     forget_events(snapshot.store.state, snapshot.now);
     if (changes_wait(status)) return {};
+    if (unsaved_) {
+      // The new quorum owner can resolve only the alerts that are in the database.
+      RETURN_IF_ERROR(
+          write_state(client, snapshot.store, with_provisional(snapshot.store.state, state_), writer_));
+      unsaved_ = false;
+    }
   }
   return update_own_report(client, snapshot, problems);
 }
 
 void Sender::adopt_state(const AlertStore& store) {
   if (unsaved_ && (store.writer == writer_ || store.writer == base_writer_)) return;
-  state_ = store.state;
+  state_ = unsaved_ ? with_provisional(store.state, state_) : store.state;
   base_writer_ = store.writer;
 }
 
