@@ -476,7 +476,7 @@ def idle(seconds: int = 60) -> None:
         owner = settled(c)
         time.sleep(5)
         cost = idle_cost(c, owner, seconds)
-    report_idle("idle", cost, 1, ratio_max=4, rss_mib_max=40)
+    report_idle("idle", cost, 1, ratio_max=4, rss_mib_max=39.9)
 
 
 def garbage(datagrams: int = 100_000) -> None:

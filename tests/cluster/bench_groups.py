@@ -181,7 +181,7 @@ def floor_cost(seconds: int, addresses: int, *how: str) -> dict:
         return {"seconds": seconds, "owner_cpu_percent": float(told[0]), "heartbeats_cpu_percent": float(told[1])}
 
 
-def report_idle(section: str, cost: dict, addresses: int, ratio_max: float, rss_mib_max: int) -> None:
+def report_idle(section: str, cost: dict, addresses: int, ratio_max: float, rss_mib_max: float) -> None:
     """Measures the floor, so no cluster may be running."""
     baseline = floor_cost(cost["seconds"], addresses)["owner_cpu_percent"]
     ratio = cost["worst_cpu_percent"] / baseline
