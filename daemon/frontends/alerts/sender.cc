@@ -86,6 +86,7 @@ Status Sender::poll(client::Client& client) {
     if (changes_wait(status)) return {};
     if (unsaved_) {
       // The new quorum owner can resolve only the alerts that are in the database.
+      snapshot.store.released_ids.clear();  // only update_alerts() imports them
       RETURN_IF_ERROR(
           write_state(client, snapshot.store, with_provisional(snapshot.store.state, state_), writer_));
       unsaved_ = false;
