@@ -80,7 +80,8 @@ class OcfAgent : public program::Service {
     HOLDFAST_TRY(std::string name, context.required("Agent"));
     RETURN_IF_ERROR(refuse_pacemaker_agent(context));
     HOLDFAST_TRY(agent_, Agent::find(name, ocf_root()));
-    if (mkdir(scratch, 01755) == 0) chmod(scratch, 01755);  // holdfastd has the umask 077
+    if (mkdir(scratch, 01755) == 0 && chmod(scratch, 01755) != 0)  // holdfastd has the umask 077
+      return fail(ErrorCode::io, fmt::format("Cannot set the permissions of {}", scratch), errno);
     const auto common = environment(context);
     RETURN_IF_ERROR(refresh_meta_data(common));
     HOLDFAST_TRY(auto parameters, read_parameters(context.list("Parameters"), meta_));
