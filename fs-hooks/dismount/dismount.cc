@@ -203,12 +203,14 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
   std::string said;
   if (auto uncovered = uncover(device, settings.flush); !uncovered)
     settings.progress(uncovered.error().text());
+  // A loop device cannot stop while the file system below it is frozen.
+  bool disk_responds = flush_in_time(device, settings);
   // An overlay does not make it busy, but lives on when the rest is unmounted.
   if (const auto above = find_above(device); !above.empty()) {
     outcome.forced = true;
     said = end_above(device, above, settings);
+    disk_responds = disk_responds && flush_in_time(device, settings);
   }
-  const bool disk_responds = flush_in_time(device, settings);
   auto done = take_off(device, settings);
   auto busy = [&] { return !done && done.error().code == ErrorCode::busy; };
   if (busy()) {

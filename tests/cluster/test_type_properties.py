@@ -322,13 +322,17 @@ def test_every_user_reaches_a_new_mount_point(node, device):
     assert node.exec("stat", "-c", "%a", "/srv/old").stdout == "711\n"
 
 
-def test_a_frozen_file_system_stops_and_starts(node, device):
+@pytest.mark.parametrize("has_image", [False, True])
+def test_a_frozen_file_system_stops_and_starts(node, device, has_image):
     start(node)
+    if has_image:
+        node.sh("mkfs.ext4 -q /srv/data/image 4M && mount --mkdir -o loop /srv/data/image /srv/image && echo text >/srv/image/file")
     node.exec("fsfreeze", "--freeze", "/srv/data")
     try:
         stop(node)
         start(node)
         node.exec("touch", "/srv/data/written")
+        assert not has_image or node.exec("debugfs", "-R", "cat file", "/srv/data/image").stdout == "text\n"
     finally:
         node.exec("sh", "-c", f"mount --mkdir {device} /srv/thaw && (fsfreeze --unfreeze /srv/thaw; umount /srv/thaw)")
 
