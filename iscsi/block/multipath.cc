@@ -54,14 +54,17 @@ bool awaits_multipath(const Device& device, const std::string& root) {
          });
 }
 
+std::string multipath_argument(const std::string& identity, const std::string& path) {
+  return shell_word(identity.starts_with("naa.") ? "3" + identity.substr(4) : path);
+}
+
 std::string missing_map_warning(const Device& device) {
   if (!device.kernel() || device.paths.size() < 2 || !device.multipath.empty()) return {};
   return fmt::format(
       "Disk {} has {} paths but no multipath map, so the loss of one path can fail it. While the disk is "
       "offline on the node, run there (package {}): multipath -a {} && multipath",
       device.identity, device.paths.size(), distribution_value("multipath"),
-      shell_word(device.identity.starts_with("naa.") ? "3" + device.identity.substr(4)
-                                                     : device.paths.front()));
+      multipath_argument(device.identity, device.paths.front()));
 }
 
 bool is_path_of(const std::string& device, const std::string& path) {

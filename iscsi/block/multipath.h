@@ -17,6 +17,9 @@ constexpr Duration multipath_map_within = Duration::seconds(60);
 // empty, or a copy of / in tests.
 bool awaits_multipath(const Device& device, const std::string& root = "");
 
+// Returns the shell word by which multipath(8) finds a disk: its WWID if known, and otherwise `path`.
+std::string multipath_argument(const std::string& identity, const std::string& path);
+
 // Returns a warning with its remedy if the disk has several paths but no map, and otherwise an empty string.
 std::string missing_map_warning(const Device& device);
 

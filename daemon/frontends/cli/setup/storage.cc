@@ -5,6 +5,7 @@
 #include "base/text/wwn.h"
 #include "frontends/cli/setup/networks.h"
 #include "iscsi/block/client_volumes.h"
+#include "iscsi/block/multipath.h"
 
 namespace holdfast::setup {
 namespace {
@@ -130,8 +131,7 @@ Status plan_maps(const Host& host, const std::set<std::string>& identities, Plan
     // A map shortens the timeout of the whole iSCSI session, which only harms a single path.
     if (!disk.device.starts_with("/dev/sd") || disk.paths < 2) continue;
     const std::string add =
-        fmt::format("multipath -a {0} && multipath {0}",
-                    shell_word(identity.starts_with("naa.") ? "3" + identity.substr(4) : disk.device));
+        fmt::format("multipath -a {0} && multipath {0}", disk::multipath_argument(identity, disk.device));
     if (is_cluster_disk(disk) || disk.use == "host") {
       plan->notes.push_back(fmt::format(
           "{} has no multipath map for disk {}, which may be in use. Stop holdfastd there, and run: {}",
