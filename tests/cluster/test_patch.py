@@ -60,7 +60,8 @@ def test_it_stops_at_the_first_failure_and_says_how_to_go_on():
 
 
 @pytest.mark.long
-def test_it_stops_at_an_instance_that_the_patch_has_broken():
+@pytest.mark.parametrize(("restarts", "cause"), [(0, "is Failed"), (100, "keeps restarting")])
+def test_it_stops_at_an_instance_that_the_patch_has_broken(restarts, cause):
     with Cluster(3) as c, Machines(c) as machines:
         n1, n2, _ = c.nodes
         program = c.folder / "cache"
@@ -68,10 +69,10 @@ def test_it_stops_at_an_instance_that_the_patch_has_broken():
         program.chmod(0o755)
         (c.folder / "broken").touch()
         n1.cli("group", "create", "cache", "Parallel=1", "PersistentState=0")
-        n1.cli("resource", "create", "cache", "--group", "cache", "--type", "generic-program", f"CommandLine={program}", "RestartThreshold=0")
+        n1.cli("resource", "create", "cache", "--group", "cache", "--type", "generic-program", f"CommandLine={program}", f"RestartThreshold={restarts}")
         n1.cli("group", "online", "cache")
         stopped = machines.holdfast(n1, "--yes", "cluster", "patch", "--reboot", "--", "sh", "-c", f"echo 10.99.1.{n2.number}/ >{c.folder}/broken")
-        assert stopped.returncode == 1 and "is Failed" in stopped.stderr and machines.boots == ["n2"], stopped
+        assert stopped.returncode == 1 and cause in stopped.stderr and machines.boots == ["n2"], stopped
         again = machines.holdfast(n1, "--yes", "cluster", "patch", "--resume")
         assert again.returncode == 1 and machines.boots == ["n2"], again
         n1.cli("group", "offline", "cache")

@@ -27,6 +27,8 @@ constexpr Duration regroup_timeout = Duration::seconds(20);
 constexpr Duration lasting_failure = Duration::seconds(10);
 // A broken program is briefly Online before it exits.
 constexpr Duration check_again_after = Duration::seconds(5);
+// A restart before each of this many checks is a crash loop.
+constexpr int restart_checks = 3;
 // The local command has no timeout, because killing it could leave an installation half done.
 constexpr Duration without_end = Duration::seconds(int64_t{365} * 86400);
 constexpr int killed_late = 137;  // The exit status after a timeout.
@@ -360,10 +362,12 @@ Result<std::string> Patch::pending_separation(const api::Status& status) const {
 
 Status Patch::await_services(const std::string& node, bool apart) const {
   Instant failed_since;
+  api::Status latest;
   const auto missing = [&]() -> Result<std::string> {
     const auto status = connect(c_).and_then([](auto client) { return client.status(service_timeout); });
     if (!status) return status.error().text();
     if (status->phase() != "member") return "the membership is changing";
+    latest = *status;
     const Outage outage = find_outage(*status, record_.running);
     if (!outage.has_failed)
       failed_since = {};
@@ -381,9 +385,14 @@ Status Patch::await_services(const std::string& node, bool apart) const {
   };
   const auto await = [&] { return wait_until(node, "the services did not recover", missing); };
   Status done = await();
-  if (done && !record_.running.empty()) {
+  for (int checks = 1; done && !record_.running.empty(); ++checks) {
+    const api::Status before = latest;
     sleep_for(check_again_after);
     done = await();
+    const std::string restarted = find_restarted(before, latest, record_.running);
+    if (restarted.empty()) break;
+    if (done && checks == restart_checks)
+      done = fail(ErrorCode::io, fmt::format("resource '{}' keeps restarting", restarted));
   }
   if (!done)
     done.error().hint = "Repair the service, or take it offline. Find it with: holdfast cluster status";

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <map>
 #include <set>
 
 #include "base/strings.h"
@@ -36,6 +37,17 @@ Outage find_outage(const api::Status& status, const std::vector<std::string>& ru
     if (has_failed) break;
   }
   return outage;
+}
+
+std::string find_restarted(const api::Status& before, const api::Status& after,
+                           const std::vector<std::string>& running) {
+  std::map<std::string_view, int64_t> restarts;
+  for (const auto& goal : resource_goals(after)) restarts[goal.resource->name()] += goal.resource->restarts();
+  for (const auto& goal : resource_goals(before))
+    restarts[goal.resource->name()] -= goal.resource->restarts();
+  for (const auto& name : running)
+    if (restarts[name] > 0) return name;
+  return "";
 }
 
 std::vector<std::string> groups_not_apart(const api::Status& status) {

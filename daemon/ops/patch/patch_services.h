@@ -19,6 +19,10 @@ struct Outage {
 // deleted or taken offline. `status` must include the properties.
 Outage find_outage(const api::Status& status, const std::vector<std::string>& running);
 
+// Returns a resource of `running` that has restarted between two statuses, or an empty string.
+std::string find_restarted(const api::Status& before, const api::Status& after,
+                           const std::vector<std::string>& running);
+
 // Returns the groups that share a node with a group of their PreferApartFrom.
 std::vector<std::string> groups_not_apart(const api::Status& status);
 
