@@ -189,7 +189,8 @@ def main(kind: type[RecordClient] = RecordClient, description: str | None = __do
     parser.add_argument("--count", type=int)
     parser.add_argument("--seconds", type=float)
     parser.add_argument("--interval", type=float, default=0.02, help="pause between records")
-    parser.add_argument("--first", type=int, default=1, help="number of the first record")
+    # The service acknowledges a known number without a write, so each client needs its own numbers.
+    parser.add_argument("--first", type=int, default=time.time_ns(), help="number of the first record (default: the time in nanoseconds)")
     parser.add_argument("--connect-timeout", type=float, default=0.5)
     parser.add_argument("--retry-pause", type=float, default=0.05)
     parser.add_argument("--io-timeout", type=float, default=1.0)

@@ -44,9 +44,9 @@ def owner(cluster):
     return cluster.wait("the group is online", online, 300)
 
 
-def writer(cluster, tmp_path, figures, what, first):
+def writer(cluster, tmp_path, figures, what):
     # A client that reconnects every second would fill the server with waiting sessions during a pause.
-    return Client(cluster, tmp_path / "acknowledged", figures, what, "postgres_client.py", 5432, ["--first", str(first), "--io-timeout", "30"])
+    return Client(cluster, tmp_path / "acknowledged", figures, what, "postgres_client.py", 5432, ["--io-timeout", "30"])
 
 
 def failed_logins(cluster, node):
@@ -54,7 +54,7 @@ def failed_logins(cluster, node):
 
 
 def test_the_array_boots_five_minutes_after_the_servers(lab, cluster, tmp_path, figures):
-    with writer(cluster, tmp_path, figures, "power failure of all machines", 1) as client:
+    with writer(cluster, tmp_path, figures, "power failure of all machines") as client:
         for machine in lab.machines:
             machine.power_cut()
         array_starts = time.monotonic() + 300
@@ -115,7 +115,7 @@ def test_the_array_pauses(cluster, tmp_path, figures):
     for each in cluster.nodes:
         each.wait("multipath queues writes", "test $(multipath -ll | grep -c queue_if_no_path) = 2", 120)
     before = running(node)
-    with writer(cluster, tmp_path, figures, "pauses of the array", 1_000_000) as client:
+    with writer(cluster, tmp_path, figures, "pauses of the array") as client:
         for _ in range(2):
             pause(cluster, 60)
             client.progress(200)

@@ -56,10 +56,8 @@ def sql(node, text: str) -> str:
 
 @pytest.fixture
 def client(cluster, tmp_path, figures):
-    """Each client commits numbers of its own."""
-
-    def make(what: str, first: int) -> Client:
-        return Client(cluster, tmp_path / str(first), figures, what, "postgres_client.py", PORT, ["--first", str(first)])
+    def make(what: str) -> Client:
+        return Client(cluster, tmp_path / what.replace("/", "-"), figures, what, "postgres_client.py", PORT)
 
     return make
 
@@ -87,7 +85,7 @@ def test_a_wrong_data_directory_on_one_node(cluster):
 
 def test_a_planned_move(cluster, client):
     owner, other = cluster.owner_and_other(GROUP)
-    with client("planned move", 1_000_000) as writer:
+    with client("planned move") as writer:
         other.check(f"holdfast --wait 60 group move {GROUP} {other.name}", timeout=120)
         cluster.wait_owner(other, GROUP, other_than=owner)
         writer.progress()
@@ -96,11 +94,11 @@ def test_a_planned_move(cluster, client):
 
 def test_killed_postgres_and_killed_cluster_service(cluster, client, figures):
     owner, _ = cluster.owner_and_other(GROUP)
-    with client("postmaster killed", 2_000_000) as writer:
+    with client("postmaster killed") as writer:
         owner.check("kill -KILL $(head -1 /srv/db/main/postmaster.pid)")
         writer.progress()
     assert cluster.wait_owner(owner, GROUP) is owner, "it is restarted where it was"
-    with client("holdfastd killed", 3_000_000) as writer:
+    with client("holdfastd killed") as writer:
         owner.check("kill -KILL $(pidof holdfastd)")
         writer.progress()
     cluster.wait_all()
@@ -111,7 +109,7 @@ def test_a_restart_on_one_machine(cluster, client, figures):
     owner, _ = cluster.owner_and_other(GROUP)
     owner.check("holdfast --wait 60 resource offline db-service", timeout=90)
     owner.check(f"systemctl start {UNIT}", timeout=90)
-    with client("one machine, no cluster", 4_000_000) as writer:
+    with client("one machine, no cluster") as writer:
         owner.check(f"systemctl kill -s KILL {UNIT}; systemctl start {UNIT}", timeout=90)
         writer.progress()
     figures(f"one machine, no cluster: start with recovery {start_seconds(owner):.1f} s")
@@ -122,7 +120,7 @@ def test_power_cuts_of_the_owner(cluster, client, figures):
     for round_ in range(CUTS):
         cluster.wait_all()
         owner, other = cluster.owner_and_other(GROUP)
-        with client(f"power cut {round_ + 1}/{CUTS} of {owner.name}", (round_ + 10) * 1_000_000) as writer:
+        with client(f"power cut {round_ + 1}/{CUTS} of {owner.name}") as writer:
             owner.power_cut()
             cluster.wait_owner(other, GROUP, other_than=owner)
             writer.progress()

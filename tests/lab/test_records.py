@@ -164,6 +164,12 @@ def test_command_line(service: Service, tmp_path: Path) -> None:
     assert report["acked"] == log.read_text().count("\n")
 
 
+def test_a_second_client_writes_new_records(service: Service, tmp_path: Path) -> None:
+    for _ in range(2):
+        subprocess.run([sys.executable, HERE / "record_client.py", "--connect", service.address, "--count", "5"], check=True, timeout=60)
+    assert len((tmp_path / "records.log").read_text().splitlines()) == 10
+
+
 def test_without_a_service_nothing_is_verified() -> None:
     client = RecordClient(f"127.0.0.1:{free_port()}", connect_timeout=0.1)
     client.write(seconds=0.5)
