@@ -38,10 +38,8 @@ def durable(descriptor: int, text: str) -> None:
 
 def database(key: str, log: str) -> None:
     api, error = library(), Error()
-    acknowledged = os.open(log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
-    with open(log) as before:
-        number = max((int(line) for line in before if line.endswith("\n")), default=0) + 1000  # what was asked and not answered lies between
-    client = None
+    acknowledged = os.open(log, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o644)
+    number, client = 0, None
     while True:
         client = client or api.holdfast_connect(b"state_writer", 2000, ctypes.byref(error))
         if not client:
@@ -49,7 +47,8 @@ def database(key: str, log: str) -> None:
             continue
         number += 1
         update = api.holdfast_begin()
-        api.holdfast_set_number(update, key.encode(), b"Number", number)
+        # Each update has its own value, so that a later update cannot hide its loss.
+        api.holdfast_set_number(update, key.encode(), b"Number%d" % number, number)
         api.holdfast_set_text(update, key.encode(), b"Padding", (str(number) + PADDING).encode())
         if api.holdfast_commit(client, update, b"", None, ctypes.byref(error)) == 0:
             durable(acknowledged, f"{number}\n")
@@ -59,7 +58,9 @@ def database(key: str, log: str) -> None:
 
 
 def whole(path: str) -> int:
-    """The number that the file holds; -1 when it is half of one."""
+    """Returns the number in the file, 0 if the file is missing, or -1 if it is incomplete."""
+    if not os.path.exists(path):
+        return 0
     with open(path) as file:
         lines = file.read().split("\n")
     return int(lines[0]) if len(lines) == LINES + 1 and set(lines[:-1]) == {lines[0]} and lines[0].isdigit() else -1
@@ -69,10 +70,8 @@ def files(folder: str, log: str) -> None:
     os.makedirs(folder, exist_ok=True)
     first, second, new = (f"{folder}/{name}" for name in ("first", "second", "new"))
     notes = os.open(log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
-    number = 0
-    if os.path.exists(second):
-        number = whole(second)
-        durable(notes, f"{whole(first)} {number}\n")
+    number = whole(second)
+    durable(notes, f"{whole(first)} {number}\n")
     while True:
         number += 1
         for path in (first, second):

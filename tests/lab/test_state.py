@@ -29,6 +29,8 @@ def cluster(lab):
     first.check(f"holdfast resource create app --group app --type generic-program 'CommandLine=/usr/bin/python3 {PROGRAM} files {FOLDER} /persist/found'")
     first.check(f"holdfast checkpoint add app {FOLDER}")
     first.check("holdfast --wait 60 group online app", timeout=90)
+    first.wait("the files are stored", f"holdfast checkpoint show app --json | grep -q {FOLDER}/second", 120)
+    lab.each(take_starts)  # Only the first start may find no files.
     return made
 
 
@@ -38,31 +40,44 @@ def numbers(node: Machine, log: str) -> list[list[int]]:
     return [[int(word) for word in line.split()] for line in lines]
 
 
-def acknowledged(node: Machine) -> int:
-    return max((line[0] for line in numbers(node, "/persist/acknowledged") if line), default=0)
+def acknowledged(node: Machine) -> list[int]:
+    return [number for line in numbers(node, "/persist/acknowledged") for number in line]
 
 
-def begin(cluster: LabCluster, node: Machine) -> None:
-    """The program that counts in the database; the root of a guest forgets it at each boot."""
-    if node.run("systemctl is-active state-writer").rc != 0:
-        node.check(f"systemd-run --quiet --unit=state-writer --collect /usr/bin/python3 {PROGRAM} database apps/{node.name} /persist/acknowledged")
-    before = acknowledged(node)
-    cluster.wait(f"{node.name} counts", lambda: acknowledged(node) > before + 3)
+def take_starts(node: Machine) -> list[list[int]]:
+    """Returns the numbers that the program found at each start since the last call."""
+    found = numbers(node, "/persist/found")
+    node.check(": >/persist/found && sync -f /persist")
+    return found
+
+
+def start_writer(cluster: LabCluster, node: Machine) -> None:
+    node.check("rm -f /persist/acknowledged && sync -f /persist && "
+               f"systemd-run --quiet --unit=state-writer --collect /usr/bin/python3 {PROGRAM} database apps/{node.name} /persist/acknowledged")
+    cluster.wait(f"{node.name} counts", lambda: len(acknowledged(node)) > 3)
+
+
+def finish_writer(node: Machine) -> list[int]:
+    """Stops the writer and deletes its key. Returns the acknowledged numbers that the key lacked."""
+    node.check("! systemctl is-active --quiet state-writer || systemctl stop state-writer", timeout=60)
+    kept = json.loads(node.check(f"holdfast db get apps/{node.name} --json", timeout=60))
+    node.check(f"holdfast --yes db delete apps/{node.name}", timeout=60)
+    return [number for number in acknowledged(node) if kept.get(f"Number{number}") != number]
 
 
 def test_nothing_is_lost_and_nobody_has_to_help(cluster, figures):
     seed = int(os.environ.get("HOLDFAST_SEED", time.time_ns() % 1_000_000))
     chance = random.Random(seed)
-    cuts = kills = 0
-    newest = 0  # of the files, at each start
+    cuts = kills = starts = 0
+    newest = 1  # the highest number that an earlier round found in the files
     for round_ in range(ROUNDS):
         for node in cluster.nodes:
-            begin(cluster, node)
+            start_writer(cluster, node)
         cluster.wait("the program runs", lambda: cluster.owner(cluster.nodes[0], "app"))
         # Its files are captured and restored all the time; now the group moves, too.
-        cluster.nodes[0].check("systemd-run --quiet --collect holdfast group move app")
+        cluster.nodes[0].check("holdfast --yes --wait 0 group move app", timeout=60)
         victims = chance.choice([cluster.nodes[:1], cluster.nodes[1:], cluster.nodes])
-        cut = chance.random() < 0.35
+        cut = round_ % 3 == 0
         time.sleep(chance.uniform(0, 3))
         began = time.monotonic()
         for node in victims:
@@ -81,14 +96,12 @@ def test_nothing_is_lost_and_nobody_has_to_help(cluster, figures):
         cluster.wait("the program runs again", lambda: cluster.owner(cluster.nodes[0], "app"))
         what = f"round {round_ + 1} of seed {seed}: {'power cut' if cut else 'kill'} of {' and '.join(n.name for n in victims)}"
         for node in cluster.nodes:
-            # Read first: it goes on counting.
-            told = acknowledged(node)
-            kept = json.loads(node.check(f"holdfast db get apps/{node.name} --json"))["Number"]
-            assert kept >= told, f"{what}: {told} was acknowledged on {node.name}, the database holds {kept}"
-        found = [pair for node in cluster.nodes for pair in numbers(node, "/persist/found")]
+            lost = finish_writer(node)
+            assert not lost, f"{what}: the database lacks {lost}, which {node.name} acknowledged"
+        found = cluster.wait("the program has read its files", lambda: [pair for node in cluster.nodes for pair in take_starts(node)])
         for first, second in found:
-            assert second > 0 and first in (second, second + 1), f"{what}: the program found {first} and {second}"
-        assert max((second for _, second in found), default=0) >= newest
-        newest = max((second for _, second in found), default=0)
+            assert second >= newest and first in (second, second + 1), f"{what}: the program found {first} and {second}, after {newest}"
+        newest = max(second for _, second in found)
+        starts += len(found)
         figures(f"{what}: all there after {time.monotonic() - began:.0f} s")
-    figures(f"{cuts} power cuts and {kills} kills: nothing acknowledged was lost, {len(found)} starts found whole files")
+    figures(f"{cuts} power cuts and {kills} kills: nothing acknowledged was lost, {starts} starts found whole files")
