@@ -677,7 +677,7 @@ def main() -> int:
         began, earlier = time.monotonic(), set(FIGURES) - {name}
         try:
             function(options.rounds or rounds)
-        except (Failure, OSError, subprocess.SubprocessError, socket.error) as error:
+        except (AssertionError, OSError, subprocess.SubprocessError, socket.error) as error:
             failed += 1
             report(name, failed=str(error).splitlines()[0] if str(error) else repr(error))
         else:

@@ -17,6 +17,7 @@ import sys
 import tempfile
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
 from support import PATIENCE, ROOT, Failure, run, wait_for  # noqa: E402, F401
@@ -321,7 +322,7 @@ class Writer:
     def __init__(self, node: Node, pause: float = 0) -> None:
         self.node, self.pause, self.stop = node, pause, threading.Event()
         self.took: list[float] = []
-        self.thread = threading.Thread(target=self.run)
+        self.pool = ThreadPoolExecutor(1)
 
     def run(self) -> None:
         while not self.stop.wait(self.pause):
@@ -330,12 +331,14 @@ class Writer:
             self.took.append(time.monotonic() - begun)
 
     def __enter__(self) -> Writer:
-        self.thread.start()
+        self.task = self.pool.submit(self.run)
         return self
 
     def __exit__(self, *_) -> None:
+        """Raises the error of a failed change."""
         self.stop.set()
-        self.thread.join()
+        self.pool.shutdown()
+        self.task.result()
 
 
 class Cluster:

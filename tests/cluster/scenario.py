@@ -4,7 +4,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterator
 
-from hfcluster import BUILD, Cluster, Failure, Node, wait_for
+from hfcluster import BUILD, Cluster, Node, wait_for
 
 PORT = 8000
 
@@ -42,6 +42,7 @@ def online_on(cluster: Cluster, group: str, seen_by: Node, timeout: float = 15) 
 
 
 def never_twice(cluster: Cluster, address: str) -> None:
+    """Raises a plain AssertionError, because `wait_for` would retry after a Failure."""
     found = holders(cluster, address)
-    if len(found) > 1:
-        raise Failure(f"{address} is on {found} at once")
+    # The address may have moved between two queries, so the first node is asked again.
+    assert len(found) < 2 or not cluster.node(found[0]).has_address(address), f"{address} is on {found} at once"
