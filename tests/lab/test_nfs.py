@@ -190,7 +190,8 @@ def test_nothing_that_was_acknowledged_is_missing(cluster):
     for version in PATHS:
         client.check(f"systemctl stop writer{version}", timeout=60)
         acknowledged = client.check(f"cat /run/numbers{version}", timeout=60).split()
-        there = set(client.check(f"cat /mnt/{version}/numbers", timeout=60).split())
+        # The client's page cache could still have lines that the server has lost.
+        there = set(client.check(f"dd if=/mnt/{version}/numbers iflag=direct bs=1M status=none", timeout=60).split())
         missing = [n for n in acknowledged if n not in there]
         assert len(acknowledged) > 50 and not missing, missing[:10]
         client.check(f"umount /mnt/{version}", timeout=60)

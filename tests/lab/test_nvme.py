@@ -178,9 +178,10 @@ def test_the_quorum_moves_between_namespaces_and_needs_confirmation_after_amnesi
     node.check(f"holdfast disk reserve --quorum --yes {spare} && holdfast --wait 60 quorum replace --yes {spare}", timeout=120)
     cluster.wait_all()
     node.wait("updates work", "holdfast group set records Priority=2000")
+    since = {each: each.check("date +%s").strip() for each in cluster.nodes}  # Earlier tests have logged the same hint.
     storage.offer(SPARE, False)
     storage.offer(SPARE, True)
-    node.wait("the remedy is named", "holdfast quorum status; journalctl -b -u holdfastd | grep -q 'holdfast disk reserve'")
+    cluster.wait("the remedy is named", lambda: any("holdfast disk reserve" in each.journal(f"-u holdfastd --since @{at}") for each, at in since.items()))
     node.wait("the namespace is back", f"holdfast disk reserve --yes {storage.identity(SPARE)}")
     cluster.wait_all()
     node.wait("updates work", "holdfast group set records Priority=3000", timeout=120)

@@ -241,12 +241,12 @@ def test_a_stale_half_does_not_start(cluster):
 
 
 def wait_refused(cluster, cause):
-    def refused():
+    def final_state():
         group = next(g for g in cluster.status(cluster.witness)["groups"] if g["name"] == "twin")
-        assert group["state_text"] != "Online"
-        return group["state_text"] == "Failed" and cause in json.dumps(cluster.status(cluster.witness))
+        state = group["state_text"]
+        return (state == "Online" or state == "Failed" and cause in json.dumps(cluster.status(cluster.witness))) and state
 
-    cluster.wait("the start is refused", refused, 300)
+    assert cluster.wait("the start is refused", final_state, 300) == "Failed"
     assert cluster.witness.run("mountpoint -q /srv/twin").rc != 0
 
 
