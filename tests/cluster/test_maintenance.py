@@ -105,6 +105,7 @@ def test_crashes_and_upgrades_break_no_connection(web):
     assert [pid_of(first, name) for name in ("web-srv", "echo")] == pids and all(map(runs, pids))
     assert first.status()["groups"][0]["generation"] == generation
     assert "RESOURCE_HELD" not in first.log.read_text() and "NODE_QUARANTINED" not in second.log.read_text()
+    assert not second.json("db", "get", "nodes/1").get("Departures"), "the restarts count towards a quarantine"
 
     # The new life is in charge: of a program that dies, of a monitor that is not its child, of a move.
     first.exec("kill", "-9", str(pids[0]))

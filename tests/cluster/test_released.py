@@ -51,12 +51,11 @@ def test_a_stored_cluster_opens_whole(stored):
         kept = n1.json("checkpoint", "list")
         assert kept == expected["checkpoints"]
         # Files that it wrote are read as well.
-        n2.cli("group", "offline", "mail")
-        n2.cli("--yes", "group", "delete", "mail", "--force")
-        n2.cli("--yes", "apply", str(stored / "export.toml"))
-        assert n1.json("cluster", "export") == json.loads((stored / "export.json").read_text())
-        n2.cli("--yes", "backup", "restore", str(stored / "backup.holdfast"))
-        assert sorted(g["name"] for g in n1.status()["groups"]) == expected["groups"]
+        for command in ["apply", str(stored / "export.toml")], ["backup", "restore", str(stored / "backup.holdfast")]:
+            n2.cli("group", "offline", "mail")
+            n2.cli("--yes", "group", "delete", "mail", "--force")
+            n2.cli("--yes", *command)
+            assert n1.json("cluster", "export") == json.loads((stored / "export.json").read_text()), command
 
 
 @pytest.mark.long
@@ -145,7 +144,8 @@ def test_nodes_of_a_release_are_upgraded_one_by_one(released):
                 c.nodes[turn % 3].cli("group", "move", "web", target.name, check=False)  # it may be there
                 wait_for("it is there", lambda: c.group_online("web", target) == target.name, 30)  # noqa: B023
                 never_twice(c, address)
-        assert not any("Cannot decode" in node.log.read_text() for node in c.nodes)
+        complaints = "Cannot decode", "cannot be decoded, ignoring", "is damaged, ignoring"  # 0.1.0 and 0.2.0 use the last two.
+        assert not [(node.name, text) for node in c.nodes for text in complaints if text in node.log.read_text()]
         c.nodes[1].cli("cluster", "upgrade")
 
 

@@ -65,7 +65,7 @@ def test_no_output_contains_a_secret():
             events = json.dumps(bus.call(PATH, "", "Events", "as", "0", user="nobody"))
         finally:
             bus.close()
-        outputs = {" ".join(result.args[-4:]): result.stdout + result.stderr for result in results}
+        outputs = {(number, *result.args[-4:]): result.stdout + result.stderr for number, result in enumerate(results)}
         outputs |= {"events": events, "journal": node.log.read_text(), "backup": (public / "backup").read_text("latin-1")}
         with tarfile.open(public / "report.tar.gz") as report:
             outputs |= {member.name: report.extractfile(member).read().decode("latin-1") for member in report if member.isfile()}
