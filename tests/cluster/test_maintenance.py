@@ -121,12 +121,15 @@ def test_crashes_and_upgrades_break_no_connection(web):
 def test_nothing_outlives_the_maintenance(web):
     first, second = web.nodes
     pid = pid_of(first, "web-srv")
+    first.cli("resource", "create", "spare", "--group", "web", "--type", "generic-program", "CommandLine=/bin/sleep 1000")
+    first.cli("resource", "offline", "spare")
     begun = time.monotonic()
     begin(first, "10s")
     first.kill_service()
     web.wait_members([second])
     for refused in (["node", "evict", "n1", "--yes", "--force"], ["node", "maintenance", "n1", "--off"], ["resource", "delete", "web-srv"]):
         assert second.cli(*refused, check=False).returncode != 0, refused
+    assert "'n1' is in maintenance" in second.cli("--yes", "resource", "delete", "spare", check=False).stderr
 
     def taken() -> bool:
         there = second.has_address(web.address)

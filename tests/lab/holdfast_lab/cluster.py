@@ -83,6 +83,7 @@ class LabCluster:
         return json.loads(node.check("holdfast cluster status --json", timeout=30))
 
     def wait(self, what: str, condition: Any, timeout: float = 120.0) -> Any:
+        """Returns the first true result of `condition`. Every exception counts as false, so assert outside of it."""
         limit = time.monotonic() + patient(timeout)
         seen: Any = None
         while True:
