@@ -315,6 +315,17 @@ def test_a_file_system_with_errors_is_checked_on_request(node, device, tmp_path)
     assert not has_errors()
 
 
+def test_a_file_system_waits_for_its_device_while_udev_is_busy(node, device):
+    assert "Cannot find device" in failed_start(node, "Device=/srv/link")
+    stop(node)
+    node.sh("mkdir /run/udev && touch /run/udev/queue")
+    node.cli("--wait", "0", "group", "online", "g")
+    wait_for("the start waits", lambda: "Waiting for udev" in resource(node)["message"], 10)
+    node.exec("ln", "-s", device, "/srv/link")
+    wait_for("the file system is online", lambda: resource(node)["state_text"] == "Online")
+    node.exec("mountpoint", "/srv/data")
+
+
 def test_every_user_reaches_a_new_mount_point(node, device):
     node.sh("mkdir -m 711 /srv/old")
     start(node, "MountPoint=/srv/old/new/newer/data")

@@ -16,6 +16,7 @@
 #include "mount_options.h"
 #include "prepare.h"
 #include "resources/common/storage/provided_device.h"
+#include "resources/common/storage/udev_wait.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
 
@@ -71,10 +72,15 @@ class Filesystem : public sdk::Instance {
 
   Result<std::string> online(const sdk::Context& context, int*) override {
     HOLDFAST_TRY(Settings settings, Settings::read(context));
-    HOLDFAST_TRY(const auto choice, device_of(settings.device, context));
-    HOLDFAST_TRY(const auto provided, storage::provided_device(context, choice.device));
+    storage::Choice choice;
+    storage::ProvidedDevice provided;
+    const auto find_device = [&]() -> Result<dev_t> {
+      HOLDFAST_TRY(choice, device_of(settings.device, context));
+      HOLDFAST_TRY(provided, storage::provided_device(context, choice.device));
+      return fs::block_device_number(provided.node);
+    };
+    HOLDFAST_TRY(dev_t device, storage::retry_while_udev_is_busy(host_, find_device));
     const std::string& node = provided.node;
-    HOLDFAST_TRY(dev_t device, fs::block_device_number(node));
     RETURN_IF_ERROR(refuse_when_mounted(device, node, settings.mount_point));
     HOLDFAST_TRY(std::string type, decide_type(node, settings.type));
     if (settings.check && !settings.options.read_only())

@@ -9,6 +9,7 @@
 #include "base/system/distribution.h"
 #include "lio.h"
 #include "resources/common/storage/provided_device.h"
+#include "resources/common/storage/udev_wait.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
 #include "units.h"
@@ -87,7 +88,8 @@ class IscsiTarget : public sdk::Instance {
   ~IscsiTarget() override { (void)terminate(); }
 
   Result<std::string> online(const sdk::Context& context, int*) override {
-    HOLDFAST_TRY(const Settings settings, resolve(context));
+    HOLDFAST_TRY(const Settings settings,
+                 storage::retry_while_udev_is_busy(host_, [&] { return resolve(context); }));
     host_.publish_if_set("Warning", settings.warning);
     host_.publish_if_set("Chosen", settings.volume.record);
     const Target& target = settings.target;

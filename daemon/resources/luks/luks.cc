@@ -6,6 +6,7 @@
 #include "base/system/distribution.h"
 #include "resources/common/mapped/volumes.h"
 #include "resources/common/storage/provided_device.h"
+#include "resources/common/storage/udev_wait.h"
 #include "resources/luks/key.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
@@ -105,7 +106,8 @@ class Luks : public sdk::Instance {
       return fail(ErrorCode::invalid_argument,
                   fmt::format("Cannot start '{}': it depends on no physical-disk", context.resource()), 0,
                   "Add its disk, mirror or volume group to Dependencies");
-    HOLDFAST_TRY(const auto lower, storage::provided_device(context, choice.device));
+    const auto find_device = [&] { return storage::provided_device(context, choice.device); };
+    HOLDFAST_TRY(const auto lower, storage::retry_while_udev_is_busy(host_, find_device));
     HOLDFAST_TRY(tested_key_, check_key_file(settings.key_file));
     key_result_ = {};
     device_ = lower.node;

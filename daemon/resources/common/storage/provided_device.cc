@@ -49,9 +49,10 @@ std::string published_name(const std::vector<ProvidedDisk>& disks, const std::st
   }
   // Likewise, the names of an MD array would bypass its mirror gate.
   std::error_code ignored;
-  const std::string gate =
-      gates::find_mirror_gate(std::filesystem::canonical(configured, ignored).filename());
-  return gate.empty() ? configured : gate;
+  const std::filesystem::path node = std::filesystem::canonical(configured, ignored);
+  if (std::string gate = gates::find_mirror_gate(node.filename()); !gate.empty()) return gate;
+  // udev can still remove the link of the array's previous start.
+  return disk::array_members(node.filename()).empty() ? configured : node.string();
 }
 
 // Follows partitions, device mapper and MD down to the disks. `entry` is a block device in /sys.
