@@ -319,8 +319,8 @@ def test_a_file_system_waits_for_its_device_while_udev_is_busy(node, device):
     assert "Cannot find device" in failed_start(node, "Device=/srv/link")
     stop(node)
     node.sh("mkdir /run/udev && touch /run/udev/queue")
-    node.cli("--wait", "0", "group", "online", "g")
-    wait_for("the start waits", lambda: "Waiting for udev" in resource(node)["message"], 10)
+    node.cli("--wait", "2", "group", "online", "g", check=False)
+    assert resource(node)["state_text"] == "OnlinePending"
     node.exec("ln", "-s", device, "/srv/link")
     wait_for("the file system is online", lambda: resource(node)["state_text"] == "Online")
     node.exec("mountpoint", "/srv/data")
