@@ -13,7 +13,7 @@ namespace holdfast::storage {
 constexpr Duration udev_timeout = Duration::seconds(30);
 
 // Calls `find`, which returns a Result, until it succeeds, udev is idle, `udev_timeout` has passed or the start
-// is cancelled. Returns the last result. `find` must have no side effects.
+// is cancelled. Returns the last result. `find` must be safe to repeat.
 template <typename Find>
 auto retry_while_udev_is_busy(const sdk::Host& host, const Find& find) {
   const Instant deadline = uptime_now() + udev_timeout;
