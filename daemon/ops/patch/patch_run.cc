@@ -4,6 +4,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <utility>
 
 #include "base/text/shell_word.h"
 #include "base/time/clock.h"
@@ -386,7 +387,7 @@ Status Patch::await_services(const std::string& node, bool apart) const {
   const auto await = [&] { return wait_until(node, "the services did not recover", missing); };
   Status done = await();
   for (int checks = 1; done && !record_.running.empty(); ++checks) {
-    const api::Status before = latest;
+    const api::Status before = std::exchange(latest, {});
     sleep_for(check_again_after);
     done = await();
     const std::string restarted = find_restarted(before, latest, record_.running);
