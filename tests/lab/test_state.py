@@ -98,7 +98,8 @@ def test_nothing_is_lost_and_nobody_has_to_help(cluster, figures):
         for node in cluster.nodes:
             lost = finish_writer(node)
             assert not lost, f"{what}: the database lacks {lost}, which {node.name} acknowledged"
-        found = cluster.wait("the program has read its files", lambda: [pair for node in cluster.nodes for pair in take_starts(node)])
+        cluster.wait("the program has read its files", lambda: any(numbers(node, "/persist/found") for node in cluster.nodes))
+        found = [pair for node in cluster.nodes for pair in take_starts(node)]
         for first, second in found:
             assert second >= newest and first in (second, second + 1), f"{what}: the program found {first} and {second}, after {newest}"
         newest = max(second for _, second in found)
