@@ -333,11 +333,14 @@ class NfsExport : public sdk::Instance {
     // An nfsdcld that outlives its server can spin on the closed pipe, and never connects to the next server.
     RETURN_IF_ERROR(run({"systemctl", "stop", "nfs-server.service", "nfsdcld.service"}, settings, text));
     if (serves()) return fail(ErrorCode::busy, "nfs-server.service did not stop");
+    HOLDFAST_TRY(const auto started, run({"systemctl", "start", "nfsdcld.service"}, settings, text));
+    if (started.exit_code != 0)
+      return fail(ErrorCode::io, fmt::format("Cannot start nfsdcld.service: {}", trim(started.output)));
     // nfsdcld creates its database after systemd considers it started.
-    RETURN_IF_ERROR(run({"systemctl", "start", "nfsdcld.service"}, settings, text));
-    for (const Instant until = uptime_now() + Duration::seconds(5);;)
+    const KeepWaiting keep_waiting = host_.pending(text);
+    for (const Instant until = uptime_now() + settings.limit;;)
       if (Status written = write_v4_clients(database, earlier.v4_clients);
-          written || uptime_now() >= until || !host_.sleep(Duration::milliseconds(100)))
+          written || uptime_now() >= until || !keep_waiting() || !host_.sleep(Duration::milliseconds(100)))
         return written;
   }
 
