@@ -11,11 +11,12 @@ from holdfast_lab import Lab, config
 from holdfast_lab.machine import Machine
 
 # A write of 4 or 8 KiB ends with a frame of this size. That frame is dropped, and so is all later iSCSI traffic of the node.
+# A frame that begins with opcode 1 is spared: it holds a whole write of 1 KiB, and its loss would leave no command in the target.
 RULES = """table bridge cut_write {{
   set senders {{ type ipv4_addr; flags dynamic; size 1; }}
   chain forward {{
     type filter hook forward priority 0;
-    iifname {tap} tcp dport 3260 meta length 1000-1400 add @senders {{ ip saddr }}
+    iifname {tap} tcp sport {{ {ports} }} tcp dport 3260 meta length 1000-1400 @th,256,8 != 1 add @senders {{ ip saddr }}
     ip saddr @senders tcp dport 3260 drop
   }}
 }}"""
@@ -42,11 +43,19 @@ class TargetLog:
         return self.text().count("LUN_RESET: TMR starting")
 
 
+def own_session_ports(node: Machine) -> list[str]:
+    """The local ports of the iSCSI sessions that holdfastd has opened itself, for an iscsi:// quorum."""
+    return re.findall(r":(\d+) +\S+:3260 .*holdfastd", node.check("ss -Htnp"))
+
+
 @contextlib.contextmanager
-def cut_write(lab: Lab, node: Machine) -> Iterator[float]:
-    """Yields the time of the cut as soon as a write of `node` has lost its last frame. The node stays cut off within the block."""
+def cut_write(lab: Lab, node: Machine, ports: list[str]) -> Iterator[float]:
+    """Yields the time of the cut as soon as a write of `node` has lost its last frame. The node stays cut off within the block.
+
+    The write comes from one of `ports`, or from any port if the list is empty.
+    """
     node.check("ip link set back gso_max_segs 1")  # The frames travel one by one, as on a cable.
-    lab.network.run(["nft", RULES.format(tap=node.nics["back"].tap)])
+    lab.network.run(["nft", RULES.format(tap=node.nics["back"].tap, ports=", ".join(ports) or "1-65535")])
     try:
         config.wait_for("a write is cut", lambda: "elements" in lab.network.run(["nft", "list set bridge cut_write senders"]), 60, 0.005)
         yield time.time()

@@ -9,7 +9,7 @@ import re
 import time
 
 import pytest
-from cut_write import TargetLog, cut_write
+from cut_write import TargetLog, cut_write, own_session_ports
 from holdfast_lab.cluster import Client, LabCluster
 
 SECOND_DISK, OTHER_DISK, KERNEL_QUORUM = 2, 3, 4
@@ -57,6 +57,8 @@ class Round:
             cluster.wait("the quorum moves", lambda: self.heir.check(f"holdfast quorum move {quorum_owner.name}", 90))
         assert cluster.wait_owner(self.heir, "healthy") is self.bystander
         self.victim.check("sync")
+        # The file system writes too, which must not take the place of the disk heartbeat.
+        self.ports = own_session_ports(self.victim) if quorum_owner is self.victim else []
         self.before = self.identities()
         self.log = TargetLog(cluster.lab)
 
@@ -66,7 +68,7 @@ class Round:
         return [node["incarnation"] for node in survivors], self.bystander.check("pgrep -f '^/bin/sleep 100000'")
 
     def power_cut(self):
-        with cut_write(self.cluster.lab, self.victim) as self.cut_at:
+        with cut_write(self.cluster.lab, self.victim, self.ports) as self.cut_at:
             self.victim.power_cut()
 
     def finish(self):
@@ -131,10 +133,13 @@ def test_an_owner_resumes_its_write_during_the_reset(cluster):
     storage = cluster.lab.storage
     storage.set_attributes(cluster.own_initiators, dataout_timeout=18)
     cut = Round(cluster, quorum_owner=cluster.nodes[0])
-    with cut_write(cluster.lab, cut.victim):
-        cut.victim.pause()
-        cluster.wait("the reset meets the write", cut.log.reset_met_a_write)
-    cut.victim.resume()
+    assert cut.ports
+    try:
+        with cut_write(cluster.lab, cut.victim, cut.ports):
+            cut.victim.pause()
+            cluster.wait("the reset meets the write", cut.log.reset_met_a_write)
+    finally:
+        cut.victim.resume()
     cut.finish()
     assert not cut.log.missed_data(), cut.log.text()
     cluster.wait_all()
