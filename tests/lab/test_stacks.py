@@ -251,6 +251,8 @@ def test_a_stale_half_does_not_start(cluster):
 def wait_refused(cluster, cause):
     def final_state():
         group = next(g for g in cluster.status(cluster.witness)["groups"] if g["name"] == "twin")
+        if not cluster.lab.machine(group["owner"]).running:
+            return None  # The survivor has not noticed the power cut yet.
         state = group["state_text"]
         return (state == "Online" or state == "Failed" and cause in json.dumps(cluster.status(cluster.witness))) and state
 
