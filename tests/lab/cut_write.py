@@ -39,6 +39,10 @@ class TargetLog:
     def reset_met_a_write(self) -> bool:
         return bool(re.search(r"LUN_RESET: cmd 0x[28]a:.* t_state WRITE_PENDING", self.text()))
 
+    def held_a_write(self) -> bool:
+        """True if a write waited for its data until a reset or the end of its connection. Short pings can come before the reset."""
+        return self.reset_met_a_write() or bool(re.search(r"wait_for_tasks: Stopping cmd 0x[28]a:.*fabric_stop", self.text()))
+
     def resets(self) -> int:
         return self.text().count("LUN_RESET: TMR starting")
 

@@ -103,7 +103,7 @@ def cut_a_data_write(cluster, figures, what, acks, while_waiting=lambda cut: Non
         cut.finish()
         client.progress()
     reads = [float(line) for line in cut.heir.check("systemctl stop reader && cat /run/reads").split()]
-    assert cut.log.reset_met_a_write(), cut.log.text()
+    assert cut.log.held_a_write(), cut.log.text()
     assert not re.search(r"RESOURCE_STATE (disk|second): Failed", cut.heir.journal(f"-u holdfastd --since=-{int(time.time() - cut.cut_at)}s"))
     figures(f"{what}: disk online {cut.seconds_until('RESOURCE_STATE', 'disk', 'Online'):.1f} s after the cut, {cut.log.resets()} resets; "
             f"another disk had {sum(seconds > 0.4 for seconds in reads)} reads above 0.4 s, the longest {max(reads):.2f} s")
@@ -153,6 +153,7 @@ def test_a_waiting_disk_explains_itself(cluster, figures, tmp_path):
             assert EXPLANATION in " ".join(cut.heir.check(command, 60).split()), command
 
     cut = cut_a_data_write(cluster, figures, "data write, defaults", tmp_path / "acks", check_explanations)
+    assert cut.log.reset_met_a_write(), cut.log.text()
     assert EXPLANATION in " ".join(cut.heir.check("holdfast postmortem", 60).split())
     assert EXPLANATION not in cut.heir.check("holdfast cluster status")
 
@@ -187,4 +188,4 @@ def kernel_quorum(cluster):
 @pytest.mark.parametrize("round_", ROUNDS)
 def test_a_cut_disk_heartbeat_through_the_kernel(cluster, kernel_quorum, figures, round_):
     cut = cut_the_disk_heartbeat(cluster, figures, "kernel quorum, short pings")
-    assert cut.log.reset_met_a_write(), cut.log.text()
+    assert cut.log.held_a_write(), cut.log.text()
