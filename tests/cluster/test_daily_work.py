@@ -80,6 +80,18 @@ def test_failed_moves_go_back(web):
     assert "n2" in last and "Online" in last
 
 
+def test_a_failed_move_waits_for_a_slow_return(web):
+    n1 = web.nodes[0]
+    add_app(web)
+    script = web.folder / "app"
+    # The scheduler forgets a failed move after 10 s.
+    script.write_text(script.read_text().replace("sleep 0.3", "test ! -e /srv/licence || sleep 12"))
+    result = n1.cli("group", "move", "web", "n2", check=False)
+    assert result.returncode == 1
+    assert "could not start on 'n2': resource 'app'" in result.stderr
+    assert web.group_online("web", n1) == "n1"
+
+
 def test_a_change_is_pending_until_the_restart(web):
     n1, n2 = web.nodes
     before = server_pid(n1)

@@ -179,17 +179,34 @@ WaitResult others_run(const Tree& tree, NodeSet members, const Wait& wait) {
   return out;
 }
 
+WaitResult all_run(const Tree& tree, NodeSet members, const Wait& wait, const std::string& name) {
+  const WaitResult own = group_runs(tree, members, wait, name);
+  return own.kind == WaitResult::Kind::reached ? others_run(tree, members, wait) : own;
+}
+
 // The answer waits for the return, so that it can say where the group is.
 WaitResult failed_move(const Tree& tree, NodeSet members, const Wait& wait, const std::string& name) {
   const Tree::Key& key = tree.key(group_path(name));
-  WaitResult now = group_runs(tree, members, wait, name);
-  if (now.kind == WaitResult::Kind::reached) now = others_run(tree, members, wait);
+  const WaitResult now = all_run(tree, members, wait, name);
   const std::string outcome =
       now.kind == WaitResult::Kind::reached
           ? fmt::format("the group runs on {}", node_name(tree, NodeId{key.get(group::Owner)}))
           : now.why;
   const std::string text = fmt::format("group '{}' {}; {}", name, key.get(group::MoveFailure), outcome);
   return now.kind == WaitResult::Kind::pending ? pending(text) : failed(text);
+}
+
+// The move was cancelled, or its failure is no longer on record. The group may have stopped for the move, so
+// the answer waits for its start.
+WaitResult abandoned_move(const Tree& tree, NodeSet members, const Wait& wait) {
+  const auto group = failover::read_group(tree, wait.object);
+  const std::string text =
+      with_reason(fmt::format("group '{}' stays on {}", group.name, node_name(tree, group.owner)),
+                  tree.get(group_path(group.name), group::Reason));
+  if (group.failed || group.maintenance || !members.contains(group.owner)) return failed(text);
+  const WaitResult now = all_run(tree, members, wait, group.name);
+  if (now.kind == WaitResult::Kind::reached) return failed(text);
+  return {now.kind, fmt::format("{}; {}", text, now.why)};
 }
 
 // Skips the groups that have not left the node. Reports a failure only when no other group is under way.
@@ -236,9 +253,7 @@ WaitResult group_owner(const Tree& tree, NodeSet members, const Wait& wait) {
   if (move_to && NodeId{move_to->number()} != node)
     return failed(fmt::format("group '{}' is being moved to {} by another command", name,
                               node_name(tree, NodeId{move_to->number()})));
-  if (owner != node && !move_to)
-    return failed(with_reason(fmt::format("group '{}' stays on {}", name, node_name(tree, owner)),
-                              tree.get(key, group::Reason)));
+  if (owner != node && !move_to) return abandoned_move(tree, members, wait);
   if (owner != node) {
     if (!members.contains(node)) return pending(fmt::format("node '{}' went down", node_name(tree, node)));
     return pending(fmt::format("group '{}' is still on {}", name, node_name(tree, owner)));

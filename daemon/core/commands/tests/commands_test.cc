@@ -460,6 +460,11 @@ TEST(Commands, MoveAndItsWait) {
   apply(refused, Edit().unset("groups/web", "MoveTo").set("groups/web", "Reason", "n3 went down").done());
   EXPECT_EQ(judge(refused, NodeSet(3), move.wait).why, "group 'web' stays on n1: n3 went down");
   EXPECT_EQ(verdict(refused, move.wait), failed);
+  apply(refused, Edit().set("resources/ip", "State", uint64_t{3}).done());
+  EXPECT_EQ(verdict(refused, move.wait), pending) << "the group starts again";
+  EXPECT_EQ(judge(refused, NodeSet(3), move.wait).why,
+            "group 'web' stays on n1: n3 went down; resource 'ip' is Offline on n1");
+  EXPECT_EQ(verdict(refused, move.wait, NodeSet(2)), failed) << "the owner is down";
 }
 
 TEST(Commands, OnlineAndOfflineOfGroups) {
