@@ -1,6 +1,7 @@
 """A mistake in daily work leaves the service running, and each command reports its real result."""
 import re
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from hfcluster import BUILD, Cluster, Prober, wait_for
@@ -90,6 +91,28 @@ def test_a_failed_move_waits_for_a_slow_return(web):
     assert result.returncode == 1
     assert "could not start on 'n2': resource 'app'" in result.stderr
     assert web.group_online("web", n1) == "n1"
+
+
+def test_a_cancelled_move_waits_for_the_working_part_of_a_failed_group(web):
+    n1 = web.nodes[0]
+    n1.cli("group", "set", "web", "FailoverThreshold=0")
+    add_app(web, "LooksAlivePollInterval=500", "IsAlivePollInterval=500")
+    slow = web.folder / "slow"
+    slow.write_text("#!/bin/sh\ncase $1 in start) sleep 1; touch /srv/slow;; stop) rm -f /srv/slow; while [ -e /srv/block ]; do sleep 0.1; done;;\n"
+                    "*) [ -e /srv/slow ] || exit 3;; esac\n")
+    slow.chmod(0o755)
+    n1.cli("resource", "create", "slow", "--group", "web", "--type", "script", f"Script={slow}")
+    n1.cli("group", "online", "web")
+    wait_for("the new resources are proven", lambda: "Unproven" not in n1.cli("db", "export").stdout, 60)
+    n1.sh("rm /srv/licence /srv/up; touch /srv/block")
+    wait_for("the group has failed", lambda: resource(n1, "app")["state_text"] == "Failed" and "failed on 'n1'" in n1.cli("group", "list").stdout)
+    with ThreadPoolExecutor() as pool:
+        move = pool.submit(n1.cli, "group", "move", "web", "n2", check=False)
+        wait_for("the stop has begun", lambda: resource(n1, "slow")["state_text"] == "OfflinePending")
+        n1.cli("node", "pause", "n2")
+        n1.exec("rm", "/srv/block")
+        assert move.result().returncode == 1 and "was cancelled" in move.result().stderr
+    assert resource(n1, "slow")["state_text"] == "Online"
 
 
 def test_a_change_is_pending_until_the_restart(web):

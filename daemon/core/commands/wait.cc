@@ -180,8 +180,8 @@ WaitResult others_run(const Tree& tree, NodeSet members, const Wait& wait) {
 }
 
 WaitResult all_run(const Tree& tree, NodeSet members, const Wait& wait, const std::string& name) {
-  const WaitResult own = group_runs(tree, members, wait, name);
-  return own.kind == WaitResult::Kind::reached ? others_run(tree, members, wait) : own;
+  const WaitResult first = group_runs(tree, members, wait, name);
+  return first.kind == WaitResult::Kind::reached ? others_run(tree, members, wait) : first;
 }
 
 // The answer waits for the return, so that it can say where the group is.
@@ -198,12 +198,18 @@ WaitResult failed_move(const Tree& tree, NodeSet members, const Wait& wait, cons
 
 // The move was cancelled, or its failure is no longer on record. The group may have stopped for the move, so
 // the answer waits for its start.
-WaitResult abandoned_move(const Tree& tree, NodeSet members, const Wait& wait) {
+WaitResult abandoned_move(const Tree& tree, NodeSet members, Wait wait) {
   const auto group = failover::read_group(tree, wait.object);
   const std::string text =
       with_reason(fmt::format("group '{}' stays on {}", group.name, node_name(tree, group.owner)),
                   tree.get(group_path(group.name), group::Reason));
-  if (group.failed || group.maintenance || !members.contains(group.owner)) return failed(text);
+  if (group.maintenance || group.owner.is_none()) return failed(text);
+  if (!members.contains(group.owner))
+    return failed(fmt::format("{}; node '{}' is down", text, node_name(tree, group.owner)));
+  // Only the working resources of a Failed group start again.
+  for (const auto& name : tree.resources_of(group.name))
+    if (group.failed && resource_online(tree, members, name).kind == WaitResult::Kind::failed)
+      wait.excused.insert(name);
   const WaitResult now = all_run(tree, members, wait, group.name);
   if (now.kind == WaitResult::Kind::reached) return failed(text);
   return {now.kind, fmt::format("{}; {}", text, now.why)};

@@ -464,7 +464,9 @@ TEST(Commands, MoveAndItsWait) {
   EXPECT_EQ(verdict(refused, move.wait), pending) << "the group starts again";
   EXPECT_EQ(judge(refused, NodeSet(3), move.wait).why,
             "group 'web' stays on n1: n3 went down; resource 'ip' is Offline on n1");
-  EXPECT_EQ(verdict(refused, move.wait, NodeSet(2)), failed) << "the owner is down";
+  EXPECT_EQ(verdict(refused, move.wait, NodeSet(2)), failed);
+  EXPECT_EQ(judge(refused, NodeSet(2), move.wait).why,
+            "group 'web' stays on n1: n3 went down; node 'n1' is down");
 }
 
 TEST(Commands, OnlineAndOfflineOfGroups) {
