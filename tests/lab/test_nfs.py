@@ -67,6 +67,32 @@ time.sleep(int(sys.argv[2]))
 """
 
 
+SLOW_NFSDCLD = """[Service]
+Type=simple
+ExecStart=
+ExecStart=sh -c 'sleep 15; exec /usr/sbin/nfsdcld --foreground'
+"""
+
+
+@pytest.mark.parametrize("has_database", [False, True])
+def test_locks_of_version_4_wait_for_a_slow_nfsdcld(cluster, has_database):
+    """On a busy node, nfsdcld needs seconds to start. A node that has never served NFS has no database of clients."""
+    client, drop_in = cluster.nodes[2], "/run/systemd/system/nfsdcld.service.d/slow.conf"
+    _, other = cluster.owner_and_other(GROUP)
+    client.put("/root/lock.py", LOCK)
+    client.check("rm -f /run/locked; systemd-run --quiet --unit=locker4 sh -c 'exec python3 /root/lock.py /mnt/4/locked 10000 >/run/locked'")
+    client.wait("the lock", "grep -q locked /run/locked", 120)
+    other.put(drop_in, SLOW_NFSDCLD)
+    other.check(f"systemctl daemon-reload && {'test -f' if has_database else 'rm -f'} /var/lib/nfs/nfsdcld/main.sqlite", timeout=90)
+    other.check(f"holdfast --wait 120 group move {GROUP} {other.name}", timeout=150)
+    goes_on(cluster)
+    other.put("/root/lock.py", LOCK)
+    taken = other.run("python3 /root/lock.py /srv/nas/four/locked 0")
+    other.check(f"rm {drop_in} && systemctl daemon-reload", timeout=90)
+    client.check("systemctl stop locker4", timeout=60)
+    assert "BlockingIOError" in taken.err, "the client has lost its lock"
+
+
 def mount_with_locks(cluster, node) -> None:
     """Version 3, where the lock manager of the client talks to that of the server."""
     node.check("systemctl start rpcbind rpc-statd; mkdir -p /mnt/locks; "

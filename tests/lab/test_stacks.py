@@ -25,11 +25,6 @@ SMB_CONF = "/srv/smb/samba/smb.conf"
 BOOT = LOAD_MODULE + """\
 ExecStart=systemctl unmask --quiet nfs-server nfs-mountd nfs-idmapd nfsdcld rpcbind.service rpcbind.socket rpc-statd run-rpc_pipefs.mount
 """
-SLOW_CLIENT_TRACKER = """[Service]
-Type=simple
-ExecStart=
-ExecStart=sh -c 'sleep 8; exec /usr/sbin/nfsdcld --foreground'
-"""
 
 
 class Pair(MirrorPair):
@@ -187,9 +182,6 @@ def test_power_cuts_under_load_lose_no_write_and_no_lock(cluster, tmp_path, figu
             assert "BlockingIOError" in taken.err, "the NFSv4 client has lost its lock"
 
         all_continue(owner)
-        # A busy standby that has never served NFS takes seconds to create its database of clients.
-        other.put("/run/systemd/system/nfsdcld.service.d/slow.conf", SLOW_CLIENT_TRACKER)
-        other.check("systemctl daemon-reload && rm -f /var/lib/nfs/nfsdcld/main.sqlite", timeout=90)
         for group in GROUPS:
             cluster.holdfast(f"group move {group} {other.name}")
         owner, other = other, owner

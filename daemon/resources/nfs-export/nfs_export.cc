@@ -333,15 +333,30 @@ class NfsExport : public sdk::Instance {
     // An nfsdcld that outlives its server can spin on the closed pipe, and never connects to the next server.
     RETURN_IF_ERROR(run({"systemctl", "stop", "nfs-server.service", "nfsdcld.service"}, settings, text));
     if (serves()) return fail(ErrorCode::busy, "nfs-server.service did not stop");
+    RETURN_IF_ERROR(start_nfsdcld(settings, text));
+    return write_v4_clients(database, earlier.v4_clients);
+  }
+
+  // A server that starts waits only one second for nfsdcld, and then accepts no reclaims.
+  Status start_nfsdcld(const Settings& settings, const std::string& text) {
     HOLDFAST_TRY(const auto started, run({"systemctl", "start", "nfsdcld.service"}, settings, text));
     if (started.exit_code != 0)
       return fail(ErrorCode::io, fmt::format("Cannot start nfsdcld.service: {}", trim(started.output)));
-    // nfsdcld creates its database after systemd considers it started.
     const KeepWaiting keep_waiting = host_.pending(text);
-    for (const Instant until = uptime_now() + settings.limit;;)
-      if (Status written = write_v4_clients(database, earlier.v4_clients);
-          written || uptime_now() >= until || !keep_waiting() || !host_.sleep(Duration::milliseconds(100)))
-        return written;
+    for (const Instant until = uptime_now() + settings.limit; !is_nfsdcld_ready();) {
+      HOLDFAST_TRY(const auto state, run({"systemctl", "is-active", "nfsdcld.service"}, settings, text));
+      if (state.exit_code != 0)
+        return fail(ErrorCode::io, "Cannot start nfsdcld.service: nfsdcld has exited", 0,
+                    "Find the cause with: systemctl status nfsdcld");
+      if (uptime_now() >= until)
+        return fail(
+            ErrorCode::timeout,
+            fmt::format("Cannot start nfsdcld.service: nfsdcld is not ready after {} ms (CommandTimeout)",
+                        settings.limit.ms()));
+      if (!keep_waiting() || !host_.sleep(Duration::milliseconds(200)))
+        return fail(ErrorCode::cancelled, "The start was cancelled");
+    }
+    return {};
   }
 
   Status start_all_of_it(const Settings& settings) {

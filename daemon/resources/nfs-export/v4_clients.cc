@@ -5,6 +5,7 @@
 #include <sqlite3.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <filesystem>
 #include <functional>
@@ -74,6 +75,15 @@ class ClientDatabase {
   std::unique_ptr<sqlite3, decltype(&sqlite3_close)> handle_{nullptr, sqlite3_close};
 };
 
+bool has_inotify_instance(pid_t pid) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator file(fmt::format("/proc/{}/fd", pid), error), end;
+       !error && file != end; file.increment(error))
+    if (std::error_code closed; std::filesystem::read_symlink(file->path(), closed) == "anon_inode:inotify")
+      return true;
+  return false;
+}
+
 }  // namespace
 
 bool is_v4_client(const std::string& id, const std::string& principal) {
@@ -84,6 +94,14 @@ bool is_v4_client(const std::string& id, const std::string& principal) {
 bool is_server_scope(const std::string& text) {
   constexpr size_t host_name_max = 64;
   return !text.empty() && text.size() <= host_name_max && is_alphanumeric(text, "._-");
+}
+
+bool is_nfsdcld_ready() {
+  // As the last step of its start, nfsdcld sets up inotify to watch for the kernel's pipe.
+  return std::ranges::any_of(all_processes(), [](pid_t pid) {
+    const auto process = read_process(pid);
+    return process && process->command == "nfsdcld" && has_inotify_instance(pid);
+  });
 }
 
 std::string client_database_directory() {

@@ -15,6 +15,8 @@ using V4Clients = std::map<std::string, std::string>;
 bool is_v4_client(const std::string& id, const std::string& principal);
 bool is_server_scope(const std::string& text);
 
+// True if nfsdcld has prepared its database and waits for the kernel. systemd reports its start earlier.
+bool is_nfsdcld_ready();
 // Returns the directory of nfsdcld's database.
 std::string client_database_directory();
 // During a grace period, the result includes the clients that have not reclaimed yet.
