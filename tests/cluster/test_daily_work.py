@@ -42,14 +42,14 @@ def warned(node, code):
     return {warning["resource"] for warning in node.status()["warning_details"] if warning["code"] == code}
 
 
-def add_app(cluster, *properties):
+def add_app(cluster, *properties, group="web"):
     """Adds a script that starts only on nodes with /srv/licence, which n1 has."""
     n1, script = cluster.nodes[0], cluster.folder / "app"
     script.write_text("#!/bin/sh\ncase $1 in start) sleep 0.3; cp /srv/licence /srv/up;; stop) rm -f /srv/up;; *) [ -e /srv/up ] || exit 3;; esac\n")
     script.chmod(0o755)
     n1.exec("touch", "/srv/licence")
-    n1.cli("resource", "create", "app", "--group", "web", "--type", "script", f"Script={script}", "RestartThreshold=0", *properties)
-    n1.cli("group", "online", "web")
+    n1.cli("resource", "create", "app", "--group", group, "--type", "script", f"Script={script}", "RestartThreshold=0", *properties)
+    n1.cli("group", "online", group)
 
 
 def test_a_new_resource_of_each_type_fails_alone(web):
@@ -81,16 +81,20 @@ def test_failed_moves_go_back(web):
     assert "n2" in last and "Online" in last
 
 
-def test_a_failed_move_waits_for_a_slow_return(web):
+@pytest.mark.parametrize("group", ["web", "follower"])
+def test_a_failed_move_waits_for_a_slow_return(web, group):
     n1 = web.nodes[0]
-    add_app(web)
+    if group == "follower":
+        n1.cli("group", "create", group, "SameNodeAs=web")
+    add_app(web, group=group)
+    wait_for("the follower has run", lambda: group == "web" or "HasRun" in n1.cli("db", "export").stdout)
     script = web.folder / "app"
-    # The scheduler forgets a failed move after 10 s.
+    # The scheduler forgets a failed move after 10 s, unless a resource is still starting.
     script.write_text(script.read_text().replace("sleep 0.3", "test ! -e /srv/licence || sleep 12"))
     result = n1.cli("group", "move", "web", "n2", check=False)
     assert result.returncode == 1
-    assert "could not start on 'n2': resource 'app'" in result.stderr
-    assert web.group_online("web", n1) == "n1"
+    assert "could not start on 'n2': resource 'app'" in result.stderr and "the group runs on n1" in result.stderr
+    assert web.group_online(group, n1) == "n1"
 
 
 def test_a_cancelled_move_waits_for_the_working_part_of_a_failed_group(web):

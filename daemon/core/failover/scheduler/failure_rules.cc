@@ -320,7 +320,7 @@ bool retry(Subject& s) {
 }
 
 // The notes of a failed move keep a drain or poor connectivity from trying the same node again. The command
-// that began the move reads them too.
+// that began the move reads them too, until the group and its followers have started again.
 bool forget_failed_move(Subject& s) {
   if (s.group.move_failed_on.empty() || !s.group.return_to.is_none() || s.owner_leaves()) return false;
   const bool is_unhealthy = s.now.snapshot().connectivity(s.group.name, s.group.owner).current_severity != 0;
@@ -329,6 +329,13 @@ bool forget_failed_move(Subject& s) {
       static_cast<uint64_t>((is_unhealthy ? connectivity_retry_after : proven_after).ms());
   if (within_span(since, lifetime_ms, s.now.wall_ms)) {
     s.check_after(until_wall_time(since + lifetime_ms, s.now.wall_ms));
+    return false;
+  }
+  const auto is_pending = [&](const std::string& name) {
+    return derive_group_state(s.tree, name, s.now.members) == GroupState::pending;
+  };
+  if (is_pending(s.group.name) || std::ranges::any_of(s.links.followers, is_pending)) {
+    s.check_after(Duration::seconds(1));
     return false;
   }
   s.rely_on(s.path, {group::Generation, group::MoveTo, group::MoveFailedOn});
