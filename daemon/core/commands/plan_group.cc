@@ -256,6 +256,9 @@ Status Planner::group_offline() {
   RETURN_IF_ERROR(check_can_stop(tree_.resources_of(object_)));
   put(key, group::PersistentState, 0);
   clear_group_failure(object_);
+  if (const NodeId to{tree_.get(key, group::MoveTo)}; !to.is_none())
+    put(key, group::Reason,
+        fmt::format("the move to '{}' was cancelled: the group was taken offline", node_name(tree_, to)));
   for (const auto name : Names{group::MoveTo, group::ForcedGeneration}) drop(key, name);
   if (tree_.get(key, group::OwnerCauseGeneration) > tree_.get(key, group::Generation))
     drop(key, group::OwnerCauseGeneration);

@@ -467,6 +467,12 @@ TEST(Commands, MoveAndItsWait) {
   EXPECT_EQ(verdict(refused, move.wait, NodeSet(2)), failed);
   EXPECT_EQ(judge(refused, NodeSet(2), move.wait).why,
             "group 'web' stays on n1: n3 went down; node 'n1' is down");
+  Tree stopped = small_cluster();
+  apply(stopped, Edit().set("groups/web", "Reason", "an earlier move").done());
+  apply(stopped, move.transaction);
+  apply(stopped, plan(stopped, Asked(C::GROUP_OFFLINE, "web")).transaction);
+  EXPECT_EQ(judge(stopped, NodeSet(7), move.wait).why,
+            "group 'web' stays on n1: the move to 'n3' was cancelled: the group was taken offline");
 }
 
 TEST(Commands, OnlineAndOfflineOfGroups) {
