@@ -58,24 +58,38 @@ def clock_ahead(node):
     return min(ask() for _ in range(5))[1]
 
 
+def watch(served, count, timeout):
+    """Returns when each client was served, as soon as `count` clients are served, or after `timeout`."""
+    until = time.time() + config.patient(timeout)
+    while len(times := served()) < count and time.time() < until:
+        time.sleep(5)  # each question takes processor time from the failover
+    return times
+
+
 def measure(cluster, group, figures, start_clients, timeout):
-    """`start_clients(owner)` is a context that cuts the power. It yields the time, and a function that returns when each client was served."""
+    """`start_clients(owner)` is a context that cuts the power. It yields the time, and a function that returns when each client was served.
+
+    `timeout` limits the outage of a client with tickle ACKs. The start of a systemd unit does not count, because Holdfast cannot influence it.
+    """
     runs = {client: [] for client in CLIENTS}
     for _ in range(CUTS):
         owner, other = cluster.owner_and_other(group)
         with start_clients(owner) as (cut, served):
-            while len(times := served()) < len(CLIENTS) and time.time() < cut + config.patient(timeout):
-                time.sleep(5)  # each question takes processor time from the failover
+            watch(served, 1, 120 + timeout)
+            cluster.wait_owner(other, group, other_than=owner)
+            times = watch(served, len(CLIENTS), timeout)
         assert all(client in times for client in CLIENTS if client[1]), f"only {list(times)} were served"
         story, ahead = json.loads(other.check(f"holdfast postmortem {group} --json", timeout=90)), clock_ahead(other)
         assert story["steps"][-1]["name"] == "clients"
         for client, at in times.items():
-            runs[client].append({"outage": at - cut, **config.support.outage_phases(story, cut + ahead, at + ahead)})
+            run = {"outage": at - cut, **config.support.outage_phases(story, cut + ahead, at + ahead)}
+            assert not client[1] or run["outage"] - run.get("systemd-unit", 0) < config.patient(timeout), (client, run)
+            runs[client].append(run)
         owner.boot()
         cluster.wait_all()
     for (mode, tickles), found in runs.items():
         medians = ", ".join(f"{name} {statistics.median(run.get(name, 0) for run in found):.2f}" for name in max(found, key=len, default=[]))
-        figures(f"{group}, {mode}, TickleAcks={tickles}: served within {timeout} s after {len(found)} of {CUTS} cuts; {medians}")
+        figures(f"{group}, {mode}, TickleAcks={tickles}: served after {len(found)} of {CUTS} cuts; {medians}")
     cluster.nodes[0].check(f"holdfast --wait 90 group offline {group}", timeout=120)
 
 
