@@ -17,7 +17,7 @@ from rig import SERVICE, Rig, new_rig, patient, wait_for
 from rules import RULES
 from script import Command, Step, parse_step
 
-#: The time within which the cluster must be right again after a step.
+#: The time within which the cluster must be right again after a step. A cluster that has to form first gets the same time again.
 LIMIT_SECONDS = 30
 #: The cluster is at rest when no service has started or stopped for this time. After a failure, the time must exceed RestartDelay and LeaseMarginMs.
 QUIET_SECONDS, QUIET_SECONDS_AFTER_FAILURE = 0.25, 0.8
@@ -125,8 +125,10 @@ class Runner:
     def settle(self, outcome: Outcome) -> dict[str, list[str]]:
         """Waits until the cluster is at rest and no rule has a pending condition. Returns the conditions that the time limit left unmet."""
         now, state, changed = outcome.at_exit, summary(outcome.before), 0.0
-        deadline = now.time + patient(LIMIT_SECONDS)
+        deadline, has_formed = now.time + patient(LIMIT_SECONDS), bool(now.members)
         while True:
+            if now.members and not has_formed:
+                deadline, has_formed = now.time + patient(LIMIT_SECONDS), True
             outcome.see(now)
             self.history.failures.see(now)
             pending = {rule.name: list(rule.pending(outcome)) for rule in self.rules}
