@@ -1,5 +1,6 @@
 #include "iscsi/block/multipath.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -7,6 +8,8 @@
 #include <filesystem>
 #include <thread>
 
+#include "base/io/file_io.h"
+#include "base/io/local_socket.h"
 #include "base/io/read_file.h"
 #include "base/process/process.h"
 #include "base/system/distribution.h"
@@ -35,13 +38,23 @@ Status ask_multipathd(const std::vector<std::string>& words, Duration limit) {
   return fail(ErrorCode::io, "'" + asked + "' says: " + told.output.substr(0, told.output.find('\n')));
 }
 
+bool multipathd_runs(const std::string& root = "") {
+  return access((root + "/run/multipathd.pid").c_str(), F_OK) == 0;
+}
+
+// Sends a uevent that holdfast.rules turns into the kernel's notice that the path has become writable.
+Status announce_writable(const std::string& path) {
+  const std::string file = block_folder(path) + "/uevent";
+  const Descriptor uevent(open(file.c_str(), O_WRONLY | O_CLOEXEC));
+  if (uevent.get() < 0) return file_error("open", file);
+  return write_all(uevent.get(), "change 00000000-0000-0000-0000-000000000000 HOLDFAST=writable", file);
+}
+
 }  // namespace
 
 // multipathd lists each disk for which it has ever created a map, as "/3600…/".
 bool awaits_multipath(const Device& device, const std::string& root) {
-  if (!device.kernel() || !device.multipath.empty() ||
-      access((root + "/run/multipathd.pid").c_str(), F_OK) != 0)
-    return false;
+  if (!device.kernel() || !device.multipath.empty() || !multipathd_runs(root)) return false;
   const auto is_new = [&](const std::string& path) {
     struct stat node {};
     return stat((root + path).c_str(), &node) == 0 &&
@@ -94,7 +107,23 @@ bool has_read_only_map(const Device& device) {
 
 Status make_map_writable(const Device& device, Duration limit) {
   if (!has_read_only_map(device)) return {};
-  return ask_multipathd({"reload", "map", map_name(device.multipath)}, limit);
+  const std::string action = fmt::format("Cannot make multipath map {} writable", map_name(device.multipath));
+  if (!multipathd_runs())
+    return fail(ErrorCode::not_found, action + ": multipathd is not running", 0,
+                "Run: systemctl start multipathd");
+  const auto path = std::ranges::find_if(
+      device.paths, [&](const std::string& node) { return is_path_of(device.multipath, node); });
+  if (path == device.paths.end()) return fail(ErrorCode::not_found, action + ": the map has no path");
+  // `multipathd reload map` keeps the table read-only. multipathd drops that mode after it has handled the
+  // first notice, and loads a writable table for the second.
+  for (int notice = 0; notice < 2; ++notice) RETURN_IF_ERROR(announce_writable(*path));
+  for (const Instant until = uptime_now() + limit; has_read_only_map(device);) {
+    if (uptime_now() >= until)
+      return fail(ErrorCode::timeout,
+                  fmt::format("{}: multipathd has not reloaded the map within {} ms", action, limit.ms()));
+    sleep_for(Duration::milliseconds(10));
+  }
+  return {};
 }
 
 void stop_queueing(const Device& device) {

@@ -33,7 +33,8 @@ Status enlarge_multipath(const std::string& device, Duration limit);
 // multipathd loads a read-only table when it adds a read-only path, and keeps that table when the path
 // becomes writable. False if all paths are read-only, as for a LUN that the array protects.
 bool has_read_only_map(const Device& device);
-// Reloads such a map. Call it after set_read_only().
+// Makes multipathd reload such a map, and waits for the result. Call it after set_read_only(). The error is
+// `timeout` if udev or multipathd is still busy.
 Status make_map_writable(const Device& device, Duration limit);
 
 // Requests that find no working path fail from now on instead of waiting for one: whoever uses a lost disk

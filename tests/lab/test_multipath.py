@@ -107,6 +107,8 @@ def test_a_path_that_appears_on_a_standby_does_not_keep_the_disk_read_only(clust
     owner.check(f"holdfast --wait 60 group move {GROUP} {standby.name}", timeout=90)
     assert not is_table_read_only(standby) and "holdfast-gate" not in standby.check("dmsetup table")
     writes(standby, 30)
+    standby.check("multipathd reload map mpatha")
+    assert not is_table_read_only(standby), "multipathd remembers the read-only path"
 
     standby.check("holdfast resource offline files --yes", timeout=90)
     add_path(standby)

@@ -173,7 +173,8 @@ class PhysicalDisk : public sdk::Instance {
       device_ = device;
     }
     keep_to_registered_paths(device);
-    RETURN_IF_ERROR(make_writable(device));
+    // A write gate also works on a read-only map.
+    RETURN_IF_ERROR(make_writable(device, context.gate_token() == 0 ? multipath_map_within : Duration()));
     // It may have grown while another node had it; a file system that is larger than its disk is not mounted.
     if (auto grown = grow(*worker, device, ""); !grown) host_.warn(grown.error().text());
     token_ = context.gate_token();
@@ -384,12 +385,20 @@ class PhysicalDisk : public sdk::Instance {
     }
   }
 
-  // A write gate also works on a read-only map, so a failed reload does not fail the disk.
-  Status make_writable(const Device& device) {
-    RETURN_IF_ERROR(set_read_only(device, false, gate_limit));
-    if (const Status reloaded = make_map_writable(device, gate_limit); !reloaded)
-      host_.warn(reloaded.error().text() + "; trying again");
-    return {};
+  // Repeats for `retry_for` while udev or multipathd is busy. A map that stays read-only does not fail the
+  // disk, because join_paths() tries again.
+  Status make_writable(const Device& device, Duration retry_for = {}) {
+    const KeepWaiting keep_waiting =
+        host_.pending(fmt::format("Waiting for a writable multipath map of disk {}.", device.identity));
+    for (const Instant until = uptime_now() + retry_for;;) {
+      RETURN_IF_ERROR(set_read_only(device, false, gate_limit));
+      const Status reloaded = make_map_writable(device, gate_limit);
+      if (reloaded) return {};
+      if (reloaded.error().code != ErrorCode::timeout || uptime_now() >= until || !keep_waiting()) {
+        host_.warn(reloaded.error().text() + "; trying again");
+        return {};
+      }
+    }
   }
 
   // Follows a LUN that was enlarged: its paths, their map and the write gate.
