@@ -116,7 +116,9 @@ class Undisturbed(Rule):
             separates = any(nodes & (before.group_nodes(rival) | after.group_nodes(rival) | {after.owner(rival)})
                             for rival in config.related(group, "PreferApartFrom"))
             leader = config.leader(group)
-            misplaced = leader != group and not all(config.allows(name, node) for name in config.members(group) for node in before.group_nodes(leader))
+            misplaced = leader != group and any(not all(config.allows(name, node) for name in config.members(group))
+                                                or (not nodes and any(node in before.group_nodes(rival) for rival in config.enforced_rivals(group)))
+                                                for node in before.group_nodes(leader))
             # A Failed group is retried on a node that has become available.
             retries = (outcome.commands("node resume") or set(after.members) - set(before.members)) and any(
                 shown["name"] == group and shown["state_text"] == "Failed" for member in before.members for shown in before.nodes[member].status["groups"])
