@@ -15,6 +15,19 @@ PROGRAM = "/usr/local/lib/acked_lines.py"
 OPTIONS = "rw,sync,no_subtree_check,no_root_squash"
 #: What clients mount, by version of the protocol.
 PATHS = {3: "/srv/nas", 4: "/"}
+#: On a busy node, nfsdcld needs seconds to start. The first test removes this drop-in.
+DROP_IN = "/run/systemd/system/nfsdcld.service.d/slow.conf"
+SLOW_NFSDCLD = """[Service]
+Type=simple
+ExecStart=
+ExecStart=sh -c 'sleep 15; exec /usr/sbin/nfsdcld --foreground'
+"""
+LOCK = """import fcntl, sys, time
+file = open(sys.argv[1], 'a')
+fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+print('locked', flush=True)
+time.sleep(int(sys.argv[2]))
+"""
 
 
 @pytest.fixture(scope="module")
@@ -32,6 +45,8 @@ def cluster(lab):
     # Version 4 begins at the root of the server, which here can be exported by nobody: it is in memory.
     first.check(make % ("export4", "nfs-export", f"Clients=10.77.0.0/16 Directory=/srv/nas/four ExportOptions={OPTIONS},fsid=0 Dependencies=files"))
     first.check(make % ("address", "ip-address", f"Address={made.address} PrefixLength=24 Network=front Dependencies=export,export4"))
+    for node in made.nodes[:2]:
+        node.put(DROP_IN, SLOW_NFSDCLD)
     units = "nfs-server nfs-mountd nfs-idmapd nfsdcld rpcbind.service rpcbind.socket rpc-statd run-rpc_pipefs.mount"
     lab.each(lambda node: node.check(f"systemctl unmask --quiet {units}", timeout=60), made.nodes)  # the lab boots without them
     first.check(f"holdfast --wait 180 group online {GROUP}", timeout=210)
@@ -51,46 +66,29 @@ def goes_on(cluster, lines: int = 20) -> None:
         client.check(f"systemctl is-active writer{version}")
 
 
+def test_locks_of_version_4_survive_a_slow_nfsdcld(cluster):
+    """Covers the first start of an export, a move to a node without a database of clients, and a move to a node with one."""
+    client = cluster.nodes[2]
+    for node in cluster.nodes:
+        node.put("/root/lock.py", LOCK)
+    client.check("systemd-run --quiet --unit=locker4 sh -c 'exec python3 /root/lock.py /mnt/4/locked 10000 >/run/locked'")
+    client.wait("the lock", "grep -q locked /run/locked", 120)
+    for prepare in "rm -f", "test -f":
+        owner, other = cluster.owner_and_other(GROUP)
+        owner.wait("the client is on record", "test -z \"$(grep -L ^v4-client /srv/nas/.holdfast-nfs-locks-* 2>&1)\"")
+        other.check(f"{prepare} /var/lib/nfs/nfsdcld/main.sqlite && holdfast --wait 120 group move {GROUP} {other.name}", timeout=150)
+        goes_on(cluster)
+        assert "BlockingIOError" in other.run("python3 /root/lock.py /srv/nas/four/locked 0").err, "the client has lost its lock"
+        other.check(f"rm {DROP_IN} && systemctl daemon-reload", timeout=90)
+    client.check("systemctl stop locker4", timeout=60)
+
+
 def test_it_moves_under_a_writer(cluster):
     goes_on(cluster)
     for _ in range(2):
         _, other = cluster.owner_and_other(GROUP)
         other.check(f"holdfast --wait 90 group move {GROUP} {other.name}", timeout=120)
         goes_on(cluster)
-
-
-LOCK = """import fcntl, sys, time
-file = open(sys.argv[1], 'a')
-fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-print('locked', flush=True)
-time.sleep(int(sys.argv[2]))
-"""
-
-
-SLOW_NFSDCLD = """[Service]
-Type=simple
-ExecStart=
-ExecStart=sh -c 'sleep 15; exec /usr/sbin/nfsdcld --foreground'
-"""
-
-
-@pytest.mark.parametrize("has_database", [False, True])
-def test_locks_of_version_4_wait_for_a_slow_nfsdcld(cluster, has_database):
-    """On a busy node, nfsdcld needs seconds to start. A node that has never served NFS has no database of clients."""
-    client, drop_in = cluster.nodes[2], "/run/systemd/system/nfsdcld.service.d/slow.conf"
-    _, other = cluster.owner_and_other(GROUP)
-    client.put("/root/lock.py", LOCK)
-    client.check("rm -f /run/locked; systemd-run --quiet --unit=locker4 sh -c 'exec python3 /root/lock.py /mnt/4/locked 10000 >/run/locked'")
-    client.wait("the lock", "grep -q locked /run/locked", 120)
-    other.put(drop_in, SLOW_NFSDCLD)
-    other.check(f"systemctl daemon-reload && {'test -f' if has_database else 'rm -f'} /var/lib/nfs/nfsdcld/main.sqlite", timeout=90)
-    other.check(f"holdfast --wait 120 group move {GROUP} {other.name}", timeout=150)
-    goes_on(cluster)
-    other.put("/root/lock.py", LOCK)
-    taken = other.run("python3 /root/lock.py /srv/nas/four/locked 0")
-    other.check(f"rm {drop_in} && systemctl daemon-reload", timeout=90)
-    client.check("systemctl stop locker4", timeout=60)
-    assert "BlockingIOError" in taken.err, "the client has lost its lock"
 
 
 def mount_with_locks(cluster, node) -> None:

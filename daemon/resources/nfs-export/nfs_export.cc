@@ -292,7 +292,11 @@ class NfsExport : public sdk::Instance {
       const Status admitted = admit_v4_clients(settings, keeper->earlier(), v4_database, serves_others);
       if (!admitted) host_.warn(fmt::format("NFSv4 clients lose their locks: {}", admitted.error().text()));
       reclaims_v4 = admitted.has_value();
+    } else if (keeper != nullptr && settings.reclaim_v4 && !serves()) {
+      if (const Status started = start_nfsdcld(settings); !started)
+        host_.warn(fmt::format("NFSv4 clients lose their locks in a move: {}", started.error().text()));
     }
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     const bool served = serves();
     if (!served || !lets_in()) RETURN_IF_ERROR(start_all_of_it(settings));
     // The clients of other exports already know the scope.
@@ -333,19 +337,20 @@ class NfsExport : public sdk::Instance {
     // An nfsdcld that outlives its server can spin on the closed pipe, and never connects to the next server.
     RETURN_IF_ERROR(run({"systemctl", "stop", "nfs-server.service", "nfsdcld.service"}, settings, text));
     if (serves()) return fail(ErrorCode::busy, "nfs-server.service did not stop");
-    RETURN_IF_ERROR(start_nfsdcld(settings, text));
+    RETURN_IF_ERROR(start_nfsdcld(settings));
     return write_v4_clients(database, earlier.v4_clients);
   }
 
-  // A server that starts waits only one second for nfsdcld, and then accepts no reclaims.
-  Status start_nfsdcld(const Settings& settings, const std::string& text) {
+  // A server that starts waits only one second for nfsdcld, and then runs without its list of clients.
+  Status start_nfsdcld(const Settings& settings) {
+    const std::string text = "Starting nfsdcld.";
     HOLDFAST_TRY(const auto started, run({"systemctl", "start", "nfsdcld.service"}, settings, text));
     if (started.exit_code != 0)
       return fail(ErrorCode::io, fmt::format("Cannot start nfsdcld.service: {}", trim(started.output)));
     const KeepWaiting keep_waiting = host_.pending(text);
     for (const Instant until = uptime_now() + settings.limit; !is_nfsdcld_ready();) {
       HOLDFAST_TRY(const auto state, run({"systemctl", "is-active", "nfsdcld.service"}, settings, text));
-      if (state.exit_code != 0)
+      if (const std::string word = trim(state.output); word == "inactive" || word == "failed")
         return fail(ErrorCode::io, "Cannot start nfsdcld.service: nfsdcld has exited", 0,
                     "Find the cause with: systemctl status nfsdcld");
       if (uptime_now() >= until)
