@@ -38,10 +38,6 @@ Status ask_multipathd(const std::vector<std::string>& words, Duration limit) {
   return fail(ErrorCode::io, "'" + asked + "' says: " + told.output.substr(0, told.output.find('\n')));
 }
 
-bool multipathd_runs(const std::string& root = "") {
-  return access((root + "/run/multipathd.pid").c_str(), F_OK) == 0;
-}
-
 // Sends a uevent that holdfast.rules turns into the kernel's notice that the path has become writable.
 Status announce_writable(const std::string& path) {
   const std::string file = block_folder(path) + "/uevent";
@@ -54,7 +50,9 @@ Status announce_writable(const std::string& path) {
 
 // multipathd lists each disk for which it has ever created a map, as "/3600…/".
 bool awaits_multipath(const Device& device, const std::string& root) {
-  if (!device.kernel() || !device.multipath.empty() || !multipathd_runs(root)) return false;
+  if (!device.kernel() || !device.multipath.empty() ||
+      access((root + "/run/multipathd.pid").c_str(), F_OK) != 0)
+    return false;
   const auto is_new = [&](const std::string& path) {
     struct stat node {};
     return stat((root + path).c_str(), &node) == 0 &&
@@ -108,9 +106,11 @@ bool has_read_only_map(const Device& device) {
 Status make_map_writable(const Device& device, Duration limit) {
   if (!has_read_only_map(device)) return {};
   const std::string action = fmt::format("Cannot make multipath map {} writable", map_name(device.multipath));
-  if (!multipathd_runs())
-    return fail(ErrorCode::not_found, action + ": multipathd is not running", 0,
-                "Run: systemctl start multipathd");
+  // The connection also starts multipathd, if systemd listens on its socket.
+  HOLDFAST_TRY(const auto daemon, run_program({"multipathd", "show", "daemon"}, limit));
+  if (daemon.exit_code != 0)
+    return fail(ErrorCode::not_found, action + ": multipathd does not answer", 0,
+                "Find the cause with: systemctl status multipathd");
   const auto path = std::ranges::find_if(
       device.paths, [&](const std::string& node) { return is_path_of(device.multipath, node); });
   if (path == device.paths.end()) return fail(ErrorCode::not_found, action + ": the map has no path");
