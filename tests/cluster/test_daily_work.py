@@ -81,16 +81,20 @@ def test_failed_moves_go_back(web):
     assert "n2" in last and "Online" in last
 
 
-@pytest.mark.parametrize("group", ["web", "follower"])
-def test_a_failed_move_waits_for_a_slow_return(web, group):
-    n1 = web.nodes[0]
+@pytest.mark.parametrize("group, slow_group", [("web", "web"), ("follower", "follower"), ("follower", "web")])
+def test_a_failed_move_waits_for_a_slow_return(web, group, slow_group):
+    n1, slow = web.nodes[0], web.folder / "slow"
     if group == "follower":
-        n1.cli("group", "create", group, "SameNodeAs=web")
+        n1.cli("group", "create", group, "SameNodeAs=web", "Dependencies=web")
+    # The scheduler forgets a failed move after 10 s, unless a group is still starting.
+    slow.write_text("#!/bin/sh\ncase $1 in start) [ ! -e /srv/delay ] || sleep 12; touch /srv/slow;; stop) rm -f /srv/slow;;\n"
+                    "*) [ -e /srv/slow ] || exit 3;; esac\n")
+    slow.chmod(0o755)
+    n1.cli("resource", "create", "slow", "--group", slow_group, "--type", "script", f"Script={slow}")
+    n1.cli("group", "online", slow_group)
     add_app(web, group=group)
     wait_for("the follower has run", lambda: group == "web" or "HasRun" in n1.cli("db", "export").stdout)
-    script = web.folder / "app"
-    # The scheduler forgets a failed move after 10 s, unless a resource is still starting.
-    script.write_text(script.read_text().replace("sleep 0.3", "test ! -e /srv/licence || sleep 12"))
+    n1.exec("touch", "/srv/delay")
     result = n1.cli("group", "move", "web", "n2", check=False)
     assert result.returncode == 1
     assert "could not start on 'n2': resource 'app'" in result.stderr and "the group runs on n1" in result.stderr

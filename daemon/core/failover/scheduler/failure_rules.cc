@@ -334,7 +334,14 @@ bool forget_failed_move(Subject& s) {
   const auto is_pending = [&](const std::string& name) {
     return derive_group_state(s.tree, name, s.now.members) == GroupState::pending;
   };
-  if (is_pending(s.group.name) || std::ranges::any_of(s.links.followers, is_pending)) {
+  // A follower can wait for its leader, and is then still Offline when the leader has started.
+  const auto is_starting = [&](const std::string& follower) {
+    return is_pending(follower) ||
+           (derive_group_state(s.tree, follower, s.now.members) == GroupState::offline &&
+            failover::should_run(s.tree, follower) && !failover::read_group(s.tree, follower).maintenance &&
+            lasting_stop_cause(s.tree, follower, s.now.members).empty());
+  };
+  if (is_pending(s.group.name) || std::ranges::any_of(s.links.followers, is_starting)) {
     s.check_after(Duration::seconds(1));
     return false;
   }
