@@ -258,7 +258,7 @@ Status Planner::group_offline() {
   clear_group_failure(object_);
   if (const NodeId to{tree_.get(key, group::MoveTo)}; !to.is_none())
     put(key, group::Reason,
-        fmt::format("the move to '{}' was cancelled: the group was taken offline", node_name(tree_, to)));
+        fmt::format("the move to '{}' was cancelled by 'group offline'", node_name(tree_, to)));
   for (const auto name : Names{group::MoveTo, group::ForcedGeneration}) drop(key, name);
   if (tree_.get(key, group::OwnerCauseGeneration) > tree_.get(key, group::Generation))
     drop(key, group::OwnerCauseGeneration);

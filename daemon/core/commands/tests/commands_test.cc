@@ -472,7 +472,7 @@ TEST(Commands, MoveAndItsWait) {
   apply(stopped, move.transaction);
   apply(stopped, plan(stopped, Asked(C::GROUP_OFFLINE, "web")).transaction);
   EXPECT_EQ(judge(stopped, NodeSet(7), move.wait).why,
-            "group 'web' stays on n1: the move to 'n3' was cancelled: the group was taken offline");
+            "group 'web' stays on n1: the move to 'n3' was cancelled by 'group offline'");
 }
 
 TEST(Commands, OnlineAndOfflineOfGroups) {
