@@ -89,10 +89,18 @@ DiskEntries::DiskEntries() {
 
 Result<ArchiveEntry> DiskEntries::read(const std::string& path) {
   HOLDFAST_TRY(const Location at, locate(path));
+  return read_source(path, at.path(), -1);
+}
+
+Result<ArchiveEntry> DiskEntries::read(const std::string& path, const Descriptor& file) {
+  return read_source(path, file.path(), file.get());
+}
+
+Result<ArchiveEntry> DiskEntries::read_source(const std::string& path, const std::string& source, int fd) {
   ArchiveEntry entry(archive_entry_new());
   archive_entry_copy_pathname(entry.get(), path.c_str());
-  archive_entry_copy_sourcepath(entry.get(), at.path().c_str());
-  if (archive_read_disk_entry_from_file(disk_.get(), entry.get(), -1, nullptr) != ARCHIVE_OK)
+  archive_entry_copy_sourcepath(entry.get(), source.c_str());
+  if (archive_read_disk_entry_from_file(disk_.get(), entry.get(), fd, nullptr) != ARCHIVE_OK)
     return fail(ErrorCode::io, fmt::format("Cannot read the metadata of {}", path),
                 std::max(0, archive_errno(disk_.get())));
   // These values change without a change of the content, and would make each capture a new version.

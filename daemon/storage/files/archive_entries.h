@@ -37,8 +37,12 @@ class DiskEntries {
  public:
   DiskEntries();
   Result<ArchiveEntry> read(const std::string& path);
+  // Reads the metadata of the open `file`, which is faster.
+  Result<ArchiveEntry> read(const std::string& path, const Descriptor& file);
 
  private:
+  Result<ArchiveEntry> read_source(const std::string& path, const std::string& source, int fd);
+
   Archive disk_{archive_read_disk_new()};
 };
 

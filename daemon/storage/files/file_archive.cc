@@ -1,5 +1,7 @@
 #include "storage/files/file_archive.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <filesystem>
 
@@ -28,7 +30,7 @@ class Packer {
       return archive_error("Cannot create an archive", to_.get());
     for (const auto& [path, stamp] : scan.files) {
       if (!scan.files.contains(std::filesystem::path(path).parent_path())) RETURN_IF_ERROR(add_parents(path));
-      RETURN_IF_ERROR(add_file(path));
+      RETURN_IF_ERROR(stamp.type == S_IFREG ? add_file(path) : add_metadata(path));
     }
     if (!carried_paths.empty()) RETURN_IF_ERROR(carry(carried_paths, previous));
     if (archive_write_close(to_.get()) != ARCHIVE_OK)
@@ -60,8 +62,15 @@ class Packer {
     return {};
   }
 
-  Status add_file(const std::string& path) {
+  Status add_metadata(const std::string& path) {
     HOLDFAST_TRY(const ArchiveEntry entry, disk_.read(path));
+    if (archive_entry_filetype(entry.get()) == AE_IFREG) return add_file(path);  // replaced since the scan
+    return add_header(entry.get());
+  }
+
+  Status add_file(const std::string& path) {
+    HOLDFAST_TRY(const Descriptor file, opener_.open(path));
+    HOLDFAST_TRY(const ArchiveEntry entry, disk_.read(path, file));
     RETURN_IF_ERROR(add_header(entry.get()));
     if (archive_entry_filetype(entry.get()) != AE_IFREG) return {};
     int64_t unread = archive_entry_size(entry.get());
@@ -69,7 +78,7 @@ class Packer {
       return fail(ErrorCode::io, fmt::format("Cannot read {}: its content does not match its size", path), 0,
                   "Remove special files, such as those in /proc, from CheckpointFiles");
     };
-    RETURN_IF_ERROR(read_pieces(path, [&](std::string_view piece) -> Status {
+    RETURN_IF_ERROR(read_pieces(file, path, [&](std::string_view piece) -> Status {
       unread -= std::ssize(piece);
       return unread < 0 ? wrong_size() : add_content(piece);
     }));
@@ -103,6 +112,7 @@ class Packer {
   FileArchive out_;  // must outlive to_, whose destructor writes to it
   Archive to_{archive_write_new()};
   DiskEntries disk_;
+  FileOpener opener_;
   std::set<std::string> parents_;
   size_t total_ = 0;
 };

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <climits>
 
@@ -16,10 +17,15 @@ namespace {
 Status scan_at(int parent, const std::string& name, const std::string& path, FileScan* scan) {
   if (path.size() >= PATH_MAX)
     return fail(ErrorCode::io, fmt::format("Cannot read {}...", path.substr(0, 200)), ENAMETOOLONG);
-  const Descriptor file(openat(parent, name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
   struct statx s {};
-  if (file.get() < 0 || statx(file.get(), "", AT_EMPTY_PATH, STATX_BASIC_STATS, &s) != 0)
-    return errno == ENOENT ? Status{} : file_error("read", path);
+  bool is_read =
+      statx(parent, name.c_str(), AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, STATX_BASIC_STATS, &s) == 0;
+  Descriptor file;
+  if (is_read && S_ISDIR(s.stx_mode)) {  // The name may lead to another file by now.
+    file = Descriptor(openat(parent, name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+    is_read = file.get() >= 0 && statx(file.get(), "", AT_EMPTY_PATH, STATX_BASIC_STATS, &s) == 0;
+  }
+  if (!is_read) return errno == ENOENT ? Status{} : file_error("read", path);
   const mode_t type = s.stx_mode & S_IFMT;
   if (type != S_IFREG && type != S_IFDIR && type != S_IFLNK) {
     scan->special.insert(path);
@@ -41,14 +47,6 @@ Status scan_at(int parent, const std::string& name, const std::string& path, Fil
     RETURN_IF_ERROR(scan_at(file.get(), child, path + "/" + child, scan));
   }
   return {};
-}
-
-// O_NONBLOCK: the file may have become a pipe since the scan.
-Result<Descriptor> open_for_reading(const std::string& path) {
-  HOLDFAST_TRY(const Location at, locate(path));
-  Descriptor file(open(at.path().c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-  if (file.get() < 0) return file_error("open", path);
-  return file;
 }
 
 constexpr char old_copy_suffix[] = ".before-restore";
@@ -78,13 +76,33 @@ Result<FileScan> scan_files(const std::vector<std::string>& roots) {
   return scan;
 }
 
-Status read_pieces(const std::string& path, const std::function<Status(std::string_view)>& consume) {
-  HOLDFAST_TRY(const Descriptor file, open_for_reading(path));
-  std::string buffer(64 << 10, '\0');
-  while (const ssize_t size = read(file.get(), buffer.data(), buffer.size())) {
+Result<Descriptor> FileOpener::open(const std::string& path) {
+  const size_t name_at = path.rfind('/') + 1;
+  if (directory_.get() < 0 || path.compare(0, name_at, directory_path_) != 0) {
+    HOLDFAST_TRY(Location at, locate(path));
+    directory_ = std::move(at.directory);
+    directory_path_ = path.substr(0, name_at);
+  }
+  const char* name = name_at < path.size() ? &path[name_at] : ".";
+  // O_NONBLOCK: the file may have become a pipe since the scan.
+  Descriptor file(openat(directory_.get(), name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+  if (file.get() < 0) return file_error("open", path);
+  return file;
+}
+
+Status read_pieces(const std::string& path, const ConsumePiece& consume) {
+  HOLDFAST_TRY(const Descriptor file, FileOpener().open(path));
+  return read_pieces(file, path, consume);
+}
+
+Status read_pieces(const Descriptor& file, const std::string& path, const ConsumePiece& consume) {
+  std::array<char, 64 << 10> buffer;  // not cleared, which would take longer than reading a small file
+  off_t offset = 0;
+  while (const ssize_t size = pread(file.get(), buffer.data(), buffer.size(), offset)) {
     if (size < 0 && errno == EINTR) continue;
     if (size < 0) return file_error("read", path);
     RETURN_IF_ERROR(consume({buffer.data(), static_cast<size_t>(size)}));
+    offset += size;
   }
   return {};
 }
@@ -101,8 +119,9 @@ Status sync_files(const std::vector<std::string>& paths) {
   // For many files, one sync of each file system is faster.
   const bool many = paths.size() > 32;
   std::set<dev_t> synced;
+  FileOpener opener;
   for (const auto& path : paths) {
-    HOLDFAST_TRY(const Descriptor file, open_for_reading(path));
+    HOLDFAST_TRY(const Descriptor file, opener.open(path));
     struct stat s {};
     if (many && fstat(file.get(), &s) == 0 && !synced.insert(s.st_dev).second) continue;
     if ((many ? syncfs(file.get()) : fsync(file.get())) != 0) return file_error("sync", path);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/error.h"
+#include "base/io/local_socket.h"
 
 namespace holdfast {
 
@@ -43,8 +44,21 @@ Result<FileScan> scan_files(const std::vector<std::string>& roots);
 // Whether a scan leaves a file with this name out of FileScan::files.
 bool is_left_behind(const std::string& name);
 
-// Passes the content of a regular file to `consume`, piece by piece.
-Status read_pieces(const std::string& path, const std::function<Status(std::string_view)>& consume);
+// Opens files for reading, with the rules of locate(). It keeps the last directory open, so that the files of
+// a directory share one lookup. Use an object for only one pass over the files.
+class FileOpener {
+ public:
+  Result<Descriptor> open(const std::string& path);
+
+ private:
+  Descriptor directory_;
+  std::string directory_path_;  // ends with a slash
+};
+
+using ConsumePiece = std::function<Status(std::string_view)>;
+// Passes the whole content of a regular file to `consume`, piece by piece.
+Status read_pieces(const std::string& path, const ConsumePiece& consume);
+Status read_pieces(const Descriptor& file, const std::string& path, const ConsumePiece& consume);
 Result<std::string> read_link(const std::string& path);
 
 // Makes these regular files and directories durable.

@@ -144,6 +144,15 @@ TEST_F(OneResource, AclsHolesAndLongNamesSurviveAndEqualFilesAreNotRewritten) {
   EXPECT_EQ(sh("stat -c '%i %z' app app/*"), inodes);
 }
 
+TEST_F(OneResource, FilesWithOneNameKeepTheContentOfTheirDirectory) {
+  sh("cd app; for d in d d/d d/d/d d.d dd e; do mkdir $d; echo $d >$d/a; echo $d >$d/z; done; seq 50000 >z");
+  const std::string describe = "find app -type f | sort | xargs md5sum", before = sh(describe);
+  store();
+  sh("rm -r app");
+  restore("v1");
+  EXPECT_EQ(sh(describe), before);
+}
+
 TEST_F(OneResource, PathsThatCannotBeCheckpointedAreReported) {
   sh("ln -s app link; mkfifo pipe");
   for (const char* name : {"/link", "/pipe", "/state"}) {
