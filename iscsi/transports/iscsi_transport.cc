@@ -112,8 +112,9 @@ class IscsiTransport : public Transport {
 
  private:
   enum class Wait : uint8_t { done, timeout, broken };
-  // Serves the socket until `pending` is done, the deadline passes or the session breaks.
-  Wait wait(const Pending& pending, const Deadline& deadline, bool sends_data = false);
+  // Serves the socket until `pending` is done, the deadline passes or the session breaks. `write` is the
+  // pending task if it sends data.
+  Wait wait(const Pending& pending, const Deadline& deadline, const scsi_task* write = nullptr);
   Status await_reset(const Deadline& deadline);
   Status configure();
   Status connect(const std::string& portal, const Deadline& deadline);
@@ -149,7 +150,8 @@ void IscsiTransport::close() {
   reset_.reset();
 }
 
-IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline& deadline, bool sends_data) {
+IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline& deadline,
+                                          const scsi_task* write) {
   const Deadline time_limit(ping_after);
   bool pings = attachment_.is_one_of_several && logged_in_;
   while (!pending.done) {
@@ -161,7 +163,7 @@ IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline
     }
     pollfd p{iscsi_get_fd(context_), static_cast<short>(iscsi_which_events(context_)), 0};
     if (p.fd < 0) return Wait::broken;
-    if (sends_data && (p.events & POLLOUT) != 0) p.events = POLLOUT;  // see single_pdu_reader.h
+    if (write != nullptr && (p.events & POLLOUT) != 0) p.events = POLLOUT;  // see single_pdu_reader.h
     timespec limit =
         pings && time_limit.left() < deadline.left() ? time_limit.left_timespec() : deadline.left_timespec();
     bool idle = p.events == 0;
@@ -172,7 +174,8 @@ IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline
     // An answer that arrived before the hang-up still counts, and libiscsi would drop it on seeing POLLHUP.
     int events = (p.revents & POLLIN) != 0 ? p.revents & (POLLIN | POLLOUT) : p.revents;
     const auto serve = [&] { return iscsi_service(context_, events) >= 0; };
-    const bool is_served = sends_data && events == POLLIN ? reader_.serve(p.fd, serve) : serve();
+    const bool is_served =
+        write != nullptr && events == POLLIN ? reader_.serve(p.fd, write->itt, serve) : serve();
     if (!is_served && !pending.done) return Wait::broken;
     if (idle && (p.revents & (POLLHUP | POLLERR)) != 0 && !pending.done) return Wait::broken;
   }
@@ -355,7 +358,8 @@ Result<Completion> IscsiTransport::execute(const Command& command, const Deadlin
   if (command.direction == Direction::out) scsi_task_add_data_out_buffer(task.get(), size, bytes);
   if (iscsi_scsi_command_async(context_, address_, task.get(), on_done, nullptr, &pending) != 0)
     return lost(Wait::broken, command.name);
-  if (Wait outcome = wait(pending, deadline, command.direction == Direction::out); outcome != Wait::done)
+  const scsi_task* write = command.direction == Direction::out ? task.get() : nullptr;
+  if (Wait outcome = wait(pending, deadline, write); outcome != Wait::done)
     return lost(outcome, command.name);
   // Beyond the SAM byte are libiscsi's own: cancelled, error, timeout. All of them mean that there was no
   // answer.

@@ -8,18 +8,33 @@
 #include <array>
 #include <cerrno>
 
-namespace holdfast::scsi {
+#include "base/bytes.h"
 
-bool SinglePduReader::serve(int fd, const std::function<bool()>& read) {
+namespace holdfast::scsi {
+namespace {
+
+using PduHeader = std::array<uint8_t, 48>;  // no PDU is shorter
+
+// RFC 7143, 11.4.
+bool is_scsi_response(const PduHeader& header, uint32_t task_tag) {
+  constexpr uint8_t opcode = 0x21;
+  constexpr size_t task_tag_offset = 16;
+  return header[0] == opcode && get_be(&header[task_tag_offset], sizeof task_tag) == task_tag;
+}
+
+}  // namespace
+
+bool SinglePduReader::serve(int fd, uint32_t task_tag, const std::function<bool()>& read) {
   if (feed_.get() < 0) {
     auto ends = socket_pair();
     if (!ends || fcntl(ends->second.get(), F_SETFL, O_NONBLOCK) != 0) return false;
     feed_ = std::move(ends->first);
     copy_ = std::move(ends->second);
   }
-  std::array<char, 48> bytes{};  // no PDU is shorter
+  PduHeader bytes{};
   const ssize_t offered = recv(fd, bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);
   if (offered <= 0) return offered < 0 && (errno == EAGAIN || errno == EINTR);
+  if (offered == std::ssize(bytes) && is_scsi_response(bytes, task_tag)) return read();
   const Descriptor socket(fcntl(fd, F_DUPFD_CLOEXEC, 0));
   if (socket.get() < 0 || write(feed_.get(), bytes.data(), static_cast<size_t>(offered)) != offered)
     return false;

@@ -5,6 +5,7 @@
 // must be sent before libiscsi sees the next PDU.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <utility>
 
@@ -16,7 +17,8 @@ class SinglePduReader {
  public:
   // Calls `read` while the descriptor `fd` leads to a copy of the next few bytes of its socket. `read` must
   // not close the descriptor. Returns false if `read` does, or if the connection is broken.
-  bool serve(int fd, const std::function<bool()>& read);
+  // `task_tag` identifies the write. No R2T follows its response, which `read` therefore gets without a copy.
+  bool serve(int fd, uint32_t task_tag, const std::function<bool()>& read);
 
  private:
   Descriptor feed_, copy_;  // a socket pair, created on first use
