@@ -7,6 +7,7 @@ and fails loudly; the exit status is the number of sections that failed. Run it 
 
 A limit on speed is a ratio to a baseline of the same run: starting a process, a write to a LUN, or the bare loop of `floor`. The waits that
 the cluster's settings require are subtracted first. Only safety bounds and the limit on memory are absolute.
+`idle100` and `updates` may cost as much as in 0.3.0. With HOLDFAST_RELEASED they measure that release too, and otherwise use its published results.
 """
 from __future__ import annotations
 
@@ -30,8 +31,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 from bench_clients import clients, clients10000  # noqa: E402
 from bench_groups import TAKEOVER_MS, drain, floor, groups, groups500, idle100, one_among, report_idle, scrape, sweep, thousand  # noqa: E402
 from bench_scale import scale  # noqa: E402
-from figures import FIGURES, Limit, idle_cost, load, must, report, spread  # noqa: E402
+from figures import EQUAL_TIME_RATIO, FIGURES, Limit, idle_cost, load, must, report, spread  # noqa: E402
 from hfcluster import Cluster, Failure, Node, Prober, boot_now, run, wait_for  # noqa: E402
+from releases import compared_builds  # noqa: E402
 from scenario import PORT, make_group, never_twice, online_on  # noqa: E402
 from user_systemd import cluster_with_systemd, kill_unit  # noqa: E402
 from witnesses import WitnessCluster, set_witnesses  # noqa: E402
@@ -352,19 +354,27 @@ def away(updates: int = 1000) -> None:
 
 def updates(seconds: int) -> None:
     """Transactions of 200 bytes by 32 clients, and by one, beside the time of a durable write to another LUN of the same target."""
-    with Cluster(3) as c:
-        node, lun = settled_locker(c), c.target.add_lun(2, 64)
-        node.cli("cluster", "set", "ClusterLogLevel=3")  # as stock; these nodes write down every value otherwise
-        many = load(node, node.socket, 32, seconds, 200)
-        # The speed of the machine changes within seconds, so the update and its baseline take turns.
-        turns = [(load(node, node.socket, 1, 1, 200), load(node, "lun", lun, 2000)) for _ in range(seconds)]
-        one, write = ({name: statistics.median(run[name] for run in runs) for name in ("p50_us", "p99_us")} for runs in zip(*turns))
-        ratio, per_write = one["p50_us"] / write["p50_us"], many["per_second"] * write["p50_us"] / 1e6
-        ratio_max = 3.1  # the result of 0.3.0
-        report("updates", per_s_32_clients=many["per_second"], p50_us_32=many["p50_us"], p99_us_32=many["p99_us"],
-               p50_us_1=one["p50_us"], p99_us_1=one["p99_us"], lun_p50_us=write["p50_us"], lun_p99_us=write["p99_us"],
-               ratio=round(ratio, 2), ratio_max=ratio_max, updates_per_write=round(per_write, 2), updates_per_write_min=1.25,
-               held=ratio <= ratio_max and per_write >= 1.25)
+    with compared_builds() as builds, contextlib.ExitStack() as stack:
+        clusters = [stack.enter_context(Cluster(3, start=False, builds=each)) for each in builds]
+        for c in clusters:
+            # 0.3.0 saves a round trip with immediate data, which is unsafe. The same kind of write gives both builds the same baseline.
+            c.target.adm("--op", "update", "--mode", "target", "--tid", "1", "--name", "ImmediateData", "--value", "No")
+            c.form()
+            c.nodes[0].cli("cluster", "set", "ClusterLogLevel=3")  # as stock; these nodes write down every value otherwise
+        owners, lun = [settled_locker(c) for c in clusters], clusters[0].target.add_lun(2, 64)
+        many, *_ = [load(node, node.socket, 32, seconds, 200) for node in owners]
+        # The speed of the machine changes within seconds, so the update and its baselines take turns.
+        turns = [(load(owners[0], "lun", lun, 2000), *(load(node, node.socket, 1, 1, 200) for node in owners)) for _ in range(2 * seconds)]
+    write, one, *released = ({name: statistics.median(run[name] for run in runs) for name in ("p50_us", "p99_us")} for runs in zip(*turns))
+    ratio, per_write = one["p50_us"] / write["p50_us"], many["per_second"] * write["p50_us"] / 1e6
+    ratio_max = 3.1  # the published result of 0.3.0
+    if released:
+        report("updates-0.3.0", **released[0])
+        ratio_max = released[0]["p50_us"] / write["p50_us"] * EQUAL_TIME_RATIO
+    report("updates", per_s_32_clients=many["per_second"], p50_us_32=many["p50_us"], p99_us_32=many["p99_us"],
+           p50_us_1=one["p50_us"], p99_us_1=one["p99_us"], lun_p50_us=write["p50_us"], lun_p99_us=write["p99_us"],
+           ratio=round(ratio, 2), ratio_max=round(ratio_max, 2), updates_per_write=round(per_write, 2), updates_per_write_min=1.25,
+           held=ratio <= ratio_max and per_write >= 1.25)
 
 
 def witnesses(rounds: int) -> None:

@@ -3,15 +3,18 @@ from __future__ import annotations
 
 import contextlib
 import os
+import pathlib
 import re
 import select
 import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 
-from figures import Limit, cpu_time, idle_cost, must, report, spread
+from figures import EQUAL_TIME_RATIO, Limit, cpu_time, idle_cost, must, report, spread
 from hfcluster import BUILD, Cluster, boot_now, run, wait_for
+from releases import compared_builds
 from scenario import PORT
 
 TAKEOVER_MS = 1301 + 45  # takeover_wait and address_probe_time of docs/reference/TIMING.md
@@ -60,8 +63,8 @@ class Many:
 
 
 @contextlib.contextmanager
-def many(count: int) -> Iterator[Many]:
-    with Cluster(3, control_groups=True) as c:
+def many(count: int, builds: dict[int, pathlib.Path] | None = None) -> Iterator[Many]:
+    with Cluster(3, builds=builds, control_groups=True) as c:
         made, file = Many(c, count), c.folder / "groups.toml"
         for node in c.nodes:
             node.exec("ip", "addr", "add", f"10.98.255.{node.number}/16", "dev", "a")
@@ -165,10 +168,11 @@ def one_among(rounds: int) -> None:
 
 
 def idle100(seconds: int) -> None:
-    with many(100) as m:
+    with compared_builds() as builds, contextlib.ExitStack() as stack, ThreadPoolExecutor() as pool:
+        clusters = [stack.enter_context(many(100, each)) for each in builds]
         time.sleep(65)  # in its first minute a program is looked at more often
-        cost = idle_cost(m.cluster, m.first, seconds)
-    report_idle("idle100", cost, 100, ratio_max=2.9, rss_mib_max=42)  # the results of 0.3.0
+        cost, *released = pool.map(lambda m: idle_cost(m.cluster, m.first, seconds), clusters)
+    report_idle("idle100", cost, 100, *released, ratio_max=2.9, rss_mib_max=42)  # the published results of 0.3.0
 
 
 def floor_cost(seconds: int, addresses: int, *how: str) -> dict:
@@ -181,12 +185,18 @@ def floor_cost(seconds: int, addresses: int, *how: str) -> dict:
         return {"seconds": seconds, "owner_cpu_percent": float(told[0]), "heartbeats_cpu_percent": float(told[1])}
 
 
-def report_idle(section: str, cost: dict, addresses: int, ratio_max: float, rss_mib_max: float) -> None:
-    """Measures the floor, so no cluster may be running."""
+def report_idle(section: str, cost: dict, addresses: int, released: dict | None = None, *, ratio_max: float, rss_mib_max: float) -> None:
+    """Measures the floor, so no cluster may be running. `released` is the cost of 0.3.0, which then replaces the limits."""
     baseline = floor_cost(cost["seconds"], addresses)["owner_cpu_percent"]
     ratio = cost["worst_cpu_percent"] / baseline
-    report(section, **cost, floor_cpu_percent=baseline, ratio=round(ratio, 2), ratio_max=ratio_max, rss_mib_max=rss_mib_max,
-           held=ratio <= ratio_max and cost["worst_rss_mib"] <= rss_mib_max)
+    report(section, **cost, floor_cpu_percent=baseline, ratio=round(ratio, 2))
+    if released:
+        # The node that happens to send its heartbeats first wakes more often, so only the totals are comparable.
+        ratio, ratio_max = cost["total_cpu_percent"] / released["total_cpu_percent"], EQUAL_TIME_RATIO
+        rss_mib_max = released["worst_rss_mib"]
+        section += "-0.3.0"
+        report(section, **released, ratio=round(ratio, 2))
+    report(section, ratio_max=ratio_max, rss_mib_max=rss_mib_max, held=ratio <= ratio_max and cost["worst_rss_mib"] <= rss_mib_max)
 
 
 def floor(seconds: int) -> None:

@@ -9,9 +9,11 @@ import re
 import statistics
 import time
 
-from hfcluster import Cluster, Failure, Node
+from hfcluster import BUILD, Cluster, Failure, Node
 
 FIGURES: dict[str, dict] = {}
+#: The times of two clusters in one run count as equal up to this ratio.
+EQUAL_TIME_RATIO = 1.05
 
 
 def report(section: str, **values) -> None:
@@ -20,7 +22,7 @@ def report(section: str, **values) -> None:
 
 
 def load(node: Node, *argv: object) -> dict:
-    done = node.exec(str(node.build / "tests/update_load"), *(str(a) for a in argv), timeout=300)
+    done = node.exec(str(BUILD / "tests/update_load"), *(str(a) for a in argv), timeout=300)
     return json.loads(done.stdout) if done.stdout else {}
 
 
@@ -98,4 +100,4 @@ def idle_cost(c: Cluster, owner: Node, seconds: int) -> dict:
     distinct = max(len(set().union(*map(page_frames, these))) for these in pids.values()) * os.sysconf("SC_PAGE_SIZE") / 2**20
     worst_cpu, worst_memory = max(cpu.values()), max(memory.values())
     return {"seconds": seconds, "owner_cpu_percent": round(cpu[owner.name], 2), "worst_cpu_percent": round(worst_cpu, 2),
-            "worst_rss_mib": round(worst_memory, 1), "worst_distinct_mib": round(distinct, 1)}
+            "total_cpu_percent": round(sum(cpu.values()), 2), "worst_rss_mib": round(worst_memory, 1), "worst_distinct_mib": round(distinct, 1)}

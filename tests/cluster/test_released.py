@@ -6,12 +6,12 @@ that contains them (`holdfast_VERSION*.deb`), or to a single package.
 from __future__ import annotations
 
 import json
-import os
 import pathlib
 import shutil
 
 import pytest
 from hfcluster import BUILD, Cluster, run, wait_for
+from releases import find_package, unpack_as_build
 from scenario import make_group, never_twice, online_on
 from witnesses import WitnessCluster, set_witnesses
 
@@ -87,20 +87,10 @@ def test_a_stored_cluster_gains_witnesses(stored):
 @pytest.fixture(params=[path.name.removeprefix("state-").removesuffix(".tar.xz") for path in STORED])
 def released(request, tmp_path) -> pathlib.Path:
     """Programs of a release, laid out as a build."""
-    if not os.environ.get("HOLDFAST_RELEASED"):
-        pytest.skip("HOLDFAST_RELEASED is not set")
-    given, pattern = pathlib.Path(os.environ["HOLDFAST_RELEASED"]), f"holdfast_{request.param}*.deb"
-    if given.is_file() and not given.match(pattern):
-        pytest.skip(f"HOLDFAST_RELEASED does not match {pattern}")
-    packages = [given] if given.is_file() else sorted(given.glob(pattern))
-    assert packages, f"{given} has no {pattern}"
-    run("dpkg-deb", "-x", str(packages[0]), str(tmp_path / "package"))
-    usr, build = tmp_path / "package/usr", tmp_path / "build"
-    (build / "bin").mkdir(parents=True)
-    for program in (usr / "bin/holdfast", usr / "sbin/holdfastd", usr / "lib/holdfast/holdfast-monitor"):
-        (build / "bin" / program.name).symlink_to(program)
-    (build / "lib").symlink_to(usr / "lib")
-    return build
+    package = find_package(request.param)
+    if not package:
+        pytest.skip(f"HOLDFAST_RELEASED has no package of {request.param}")
+    return unpack_as_build(package, tmp_path)
 
 
 @pytest.mark.long

@@ -1,0 +1,42 @@
+"""Runs the programs of a released package in place of a build."""
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+import tempfile
+from collections.abc import Iterator
+
+from hfcluster import BUILD, run
+
+
+def find_package(version: str) -> pathlib.Path | None:
+    """Returns None if HOLDFAST_RELEASED is not set, or names the package of another version."""
+    if not os.environ.get("HOLDFAST_RELEASED"):
+        return None
+    given, pattern = pathlib.Path(os.environ["HOLDFAST_RELEASED"]), f"holdfast_{version}*.deb"
+    if given.is_file():
+        return given if given.match(pattern) else None
+    packages = sorted(given.glob(pattern))
+    assert packages, f"{given} has no {pattern}"
+    return packages[0]
+
+
+def unpack_as_build(package: pathlib.Path, directory: pathlib.Path) -> pathlib.Path:
+    run("dpkg-deb", "-x", package, directory / "package")
+    usr, build = directory / "package/usr", directory / "build"
+    (build / "bin").mkdir(parents=True)
+    for program in (usr / "bin/holdfast", usr / "sbin/holdfastd", usr / "lib/holdfast/holdfast-monitor"):
+        (build / "bin" / program.name).symlink_to(program)
+    (build / "lib").symlink_to(usr / "lib")
+    return build
+
+
+@contextlib.contextmanager
+def compared_builds(nodes: int = 3) -> Iterator[list[dict[int, pathlib.Path]]]:
+    """Yields the `builds` of a cluster for this build, and then for 0.3.0 if its package is available."""
+    with tempfile.TemporaryDirectory() as directory:
+        builds = [BUILD]
+        if package := find_package("0.3.0"):
+            builds.append(unpack_as_build(package, pathlib.Path(directory)))
+        yield [dict.fromkeys(range(1, nodes + 1), build) for build in builds]
