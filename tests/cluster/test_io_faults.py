@@ -53,16 +53,19 @@ def faults(work, tmp_path, record_property):
 
 
 def snapshot(root):
-    """Returns content, mode and owner by path, without the staged files of an interrupted restore."""
+    """Returns content, mode, owner and extended attributes by path, without the staged files of an interrupted restore."""
     def describe(path):
         content = os.readlink(path) if path.is_symlink() else None if path.is_dir() else path.read_bytes()
-        return content, path.lstat().st_mode, path.lstat().st_uid
+        attributes = {name: os.getxattr(path, name, follow_symlinks=False) for name in os.listxattr(path, follow_symlinks=False)}
+        return content, path.lstat().st_mode, path.lstat().st_uid, attributes
     return {str(path.relative_to(root)): describe(path) for path in root.rglob("*") if ".holdfast-new-" not in str(path)}
 
 
 def make_version(work):
     run("sh", "-ec", """mkdir -p state live/app/directory live/home; cd live; seq 20000 >app/large; echo new >app/file; ln -s large app/link
-                        echo paid >home/licence; chown -R 33 home; chmod 750 home""", cwd=work)
+                        echo paid >home/licence; chown -R 33 home; chmod 750 home
+                        setfacl -m u:1:rw app/file; setfacl -m u:1:rx,d:u:1:rx app/directory""", cwd=work)
+    os.setxattr(work / "live/app/large", "trusted.label", b"value")
     return succeed(OPERATION, "capture", work)
 
 
@@ -83,7 +86,7 @@ def test_restore(work, faults, tmp_path):
     command = [OPERATION, "restore", work, tmp_path / "archive"]
 
     def assert_nothing_lost():
-        assert {b"a\n", b"b\n", b"c\n"} <= {content for content, _, _ in snapshot(work).values()}
+        assert {b"a\n", b"b\n", b"c\n"} <= {content for content, *_ in snapshot(work).values()}
 
     for done in faults(command):
         now = snapshot(work / "live")

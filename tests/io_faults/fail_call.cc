@@ -26,17 +26,19 @@ struct Call {
 };
 
 const std::map<unsigned long long, Call> calls = {
-    {SYS_read, {0, -1, false}},     {SYS_pread64, {0, -1, false}},   {SYS_getdents64, {0, -1, false}},
-    {SYS_fstat, {0, -1, false}},    {SYS_newfstatat, {0, 1, false}}, {SYS_statx, {0, 1, false}},
-    {SYS_readlink, {-1, 0, false}}, {SYS_openat, {0, 1, false}},     {SYS_write, {0, -1, true}},
-    {SYS_pwrite64, {0, -1, true}},  {SYS_writev, {0, -1, true}},     {SYS_ftruncate, {0, -1, true}},
-    {SYS_fsync, {0, -1, true}},     {SYS_fdatasync, {0, -1, true}},  {SYS_syncfs, {0, -1, true}},
-    {SYS_fchmod, {0, -1, true}},    {SYS_fchown, {0, -1, true}},     {SYS_chmod, {-1, 0, true}},
-    {SYS_chown, {-1, 0, true}},     {SYS_setxattr, {-1, 0, true}},   {SYS_utimensat, {0, 1, true}},
-    {SYS_mkdir, {-1, 0, true}},     {SYS_mkdirat, {0, 1, true}},     {SYS_mknodat, {0, 1, true}},
-    {SYS_rmdir, {-1, 0, true}},     {SYS_unlink, {-1, 0, true}},     {SYS_unlinkat, {0, 1, true}},
-    {SYS_rename, {-1, 0, true}},    {SYS_renameat2, {0, 1, true}},   {SYS_symlink, {-1, 1, true}},
-    {SYS_link, {-1, 1, true}},      {SYS_linkat, {2, 3, true}}};
+    {SYS_read, {0, -1, false}},      {SYS_pread64, {0, -1, false}},   {SYS_getdents64, {0, -1, false}},
+    {SYS_fstat, {0, -1, false}},     {SYS_newfstatat, {0, 1, false}}, {SYS_statx, {0, 1, false}},
+    {SYS_readlink, {-1, 0, false}},  {SYS_openat, {0, 1, false}},     {SYS_write, {0, -1, true}},
+    {SYS_pwrite64, {0, -1, true}},   {SYS_writev, {0, -1, true}},     {SYS_ftruncate, {0, -1, true}},
+    {SYS_fsync, {0, -1, true}},      {SYS_fdatasync, {0, -1, true}},  {SYS_syncfs, {0, -1, true}},
+    {SYS_fchmod, {0, -1, true}},     {SYS_fchown, {0, -1, true}},     {SYS_chmod, {-1, 0, true}},
+    {SYS_chown, {-1, 0, true}},      {SYS_setxattr, {-1, 0, true}},   {SYS_utimensat, {0, 1, true}},
+    {SYS_mkdir, {-1, 0, true}},      {SYS_mkdirat, {0, 1, true}},     {SYS_mknodat, {0, 1, true}},
+    {SYS_rmdir, {-1, 0, true}},      {SYS_unlink, {-1, 0, true}},     {SYS_unlinkat, {0, 1, true}},
+    {SYS_rename, {-1, 0, true}},     {SYS_renameat2, {0, 1, true}},   {SYS_symlink, {-1, 1, true}},
+    {SYS_link, {-1, 1, true}},       {SYS_linkat, {2, 3, true}},      {SYS_getxattr, {-1, 0, false}},
+    {SYS_lgetxattr, {-1, 0, false}}, {SYS_fgetxattr, {0, -1, false}}, {SYS_llistxattr, {-1, 0, false}},
+    {SYS_flistxattr, {0, -1, false}}};
 
 // Returns the path that the call names, or else the path of its descriptor.
 std::string object_of(pid_t thread, const Call& call, const user_regs_struct& registers) {

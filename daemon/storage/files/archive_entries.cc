@@ -1,9 +1,15 @@
 #include "storage/files/archive_entries.h"
 
+#include <linux/limits.h>
+#include <sys/xattr.h>
+
 #include <algorithm>
+#include <array>
+#include <cerrno>
 #include <cstdlib>
 #include <set>
 
+#include "base/strings.h"
 #include "storage/files/safe_paths.h"
 
 namespace holdfast {
@@ -11,6 +17,46 @@ namespace {
 
 std::string name_or_number(const char* name, int64_t id) {
   return name && *name ? name : std::to_string(id);
+}
+
+constexpr std::string_view access_acl = "system.posix_acl_access", default_acl = "system.posix_acl_default";
+
+// Whether libarchive stores this kind of extended attribute, but `entry` lacks the attribute.
+bool lacks_attribute(archive_entry* entry, std::string_view name) {
+  if (name == access_acl) return (archive_entry_acl_types(entry) & ARCHIVE_ENTRY_ACL_TYPE_ACCESS) == 0;
+  if (name == default_acl) return (archive_entry_acl_types(entry) & ARCHIVE_ENTRY_ACL_TYPE_DEFAULT) == 0;
+  if (name.starts_with("system.") || name.starts_with("trusted.SGI_") || name.starts_with("xfsroot."))
+    return false;
+  const char* stored = nullptr;
+  const void* value = nullptr;
+  size_t size = 0;
+  archive_entry_xattr_reset(entry);
+  while (archive_entry_xattr_next(entry, &stored, &value, &size) == ARCHIVE_OK)
+    if (stored == name) return false;
+  return true;
+}
+
+// libarchive reports success if it cannot read an ACL or an extended attribute. Without the ACL, a restore
+// would give the rights of its mask to the file's group. Reads `fd`, or `source` if `fd` is negative.
+Status verify_attributes(archive_entry* entry, const std::string& source, int fd) {
+  const auto unreadable = [&](int error) {
+    return fail(ErrorCode::io,
+                fmt::format("Cannot read the ACL or the extended attributes of {}", entry_path(entry)),
+                error);
+  };
+  std::array<char, XATTR_LIST_MAX> names;
+  const ssize_t listed = fd >= 0 ? flistxattr(fd, names.data(), names.size())
+                                 : llistxattr(source.c_str(), names.data(), names.size());
+  if (listed < 0) return errno == ENOTSUP || errno == ENOSYS ? Status{} : unreadable(errno);
+  for (const auto& name : split(std::string(names.data(), static_cast<size_t>(listed)), '\0')) {
+    if (name.empty() || !lacks_attribute(entry, name)) continue;
+    const ssize_t size = fd >= 0 ? fgetxattr(fd, name.c_str(), nullptr, 0)
+                                 : lgetxattr(source.c_str(), name.c_str(), nullptr, 0);
+    if (size < 0 && errno != ENODATA && errno != ENOTSUP) return unreadable(errno);
+    constexpr ssize_t mode_only_acl_bytes = 4 + 3 * 8;  // a header, and entries for owner, group and others
+    if (size >= 0 && (name != access_acl || size > mode_only_acl_bytes)) return unreadable(EIO);
+  }
+  return {};
 }
 
 }  // namespace
@@ -103,6 +149,7 @@ Result<ArchiveEntry> DiskEntries::read_source(const std::string& path, const std
   if (archive_read_disk_entry_from_file(disk_.get(), entry.get(), fd, nullptr) != ARCHIVE_OK)
     return fail(ErrorCode::io, fmt::format("Cannot read the metadata of {}", path),
                 std::max(0, archive_errno(disk_.get())));
+  RETURN_IF_ERROR(verify_attributes(entry.get(), source, fd));
   // These values change without a change of the content, and would make each capture a new version.
   archive_entry_unset_atime(entry.get());
   archive_entry_unset_ctime(entry.get());
