@@ -189,14 +189,13 @@ def report_idle(section: str, cost: dict, addresses: int, released: dict | None 
     """Measures the floor, so no cluster may be running. `released` is the cost of 0.3.0, which then replaces the limits."""
     baseline = floor_cost(cost["seconds"], addresses)["owner_cpu_percent"]
     ratio = cost["worst_cpu_percent"] / baseline
-    report(section, **cost, floor_cpu_percent=baseline, ratio=round(ratio, 2))
+    report(section, **cost, floor_cpu_percent=baseline, floor_ratio=round(ratio, 2))
     if released:
         # The node that happens to send its heartbeats first wakes more often, so only the totals are comparable.
         ratio, ratio_max = cost["total_cpu_percent"] / released["total_cpu_percent"], EQUAL_TIME_RATIO
         rss_mib_max = released["worst_rss_mib"]
-        section += "-0.3.0"
-        report(section, **released, ratio=round(ratio, 2))
-    report(section, ratio_max=ratio_max, rss_mib_max=rss_mib_max, held=ratio <= ratio_max and cost["worst_rss_mib"] <= rss_mib_max)
+        report(f"{section}-0.3.0", **released)
+    report(section, ratio=round(ratio, 2), ratio_max=ratio_max, rss_mib_max=rss_mib_max, held=ratio <= ratio_max and cost["worst_rss_mib"] <= rss_mib_max)
 
 
 def floor(seconds: int) -> None:
