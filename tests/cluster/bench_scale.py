@@ -73,12 +73,13 @@ def measure(cluster: Cluster, *words: str, exit_codes: tuple[int, ...] = (0,)) -
         (proc / "clear_refs").write_text("5")  # resets VmHWM
     before = daemon_seconds()
     usage = cluster.folder / "usage"
-    done = node.exec("/usr/bin/time", "-qo", str(usage), "-f", "%U %S %M", str(node.build / "bin/holdfast"), "--config", str(node.config), "--yes",
-                     *words, check=False, timeout=3600)
+    # time(1) rounds both times down to 10 ms, which hides most of the cost of a small input. Bash shows milliseconds.
+    timed = ["bash", "-c", 'LC_ALL=C TIMEFORMAT=" %3U %3S"; time "$@"', "bash", "/usr/bin/time", "-qo", str(usage), "-f", "%M"]
+    done = node.exec(*timed, str(node.build / "bin/holdfast"), "--config", str(node.config), "--yes", *words, check=False, timeout=3600)
     must(done.returncode in exit_codes, f"{' '.join(words)}: exit {done.returncode}: {done.stderr[-300:]}")
-    user, system, client_kib = usage.read_text().split()
+    user, system = done.stderr.split()[-2:]
     peak = max(int(re.search(r"VmHWM:\s+(\d+)", (proc / "status").read_text())[1]) for proc in procs)
-    return Cost(float(user) + float(system) + daemon_seconds() - before, int(client_kib), peak)
+    return Cost(float(user) + float(system) + daemon_seconds() - before, int(usage.read_text()), peak)
 
 
 def wait_until_quiet(cluster: Cluster) -> None:
@@ -131,7 +132,7 @@ def scale(size: int) -> None:
     for shape in os.environ.get("HOLDFAST_SHAPES", "").split() or [*CONFIGURATIONS, *DATABASES]:
         small, large = costs(shape, size // 10), costs(shape, size)
         for name, cost in large.items():
-            cpu = cost.seconds / max(small[name].seconds, 0.01)  # the resolution of time(1)
+            cpu = cost.seconds / small[name].seconds
             memory = max(cost.client_kib / small[name].client_kib, cost.daemon_kib / small[name].daemon_kib)
             held = held and max(cpu, memory) <= FACTOR_MAX
             report(f"scale {shape} {name}", cpu_s=round(cost.seconds, 2), cpu_factor=round(cpu, 1), client_mib=cost.client_kib // 1024,
