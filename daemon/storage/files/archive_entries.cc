@@ -25,7 +25,7 @@ constexpr std::string_view access_acl = "system.posix_acl_access", default_acl =
 bool lacks_attribute(archive_entry* entry, std::string_view name) {
   if (name == access_acl) return (archive_entry_acl_types(entry) & ARCHIVE_ENTRY_ACL_TYPE_ACCESS) == 0;
   if (name == default_acl) return (archive_entry_acl_types(entry) & ARCHIVE_ENTRY_ACL_TYPE_DEFAULT) == 0;
-  if (name.starts_with("system.") || name.starts_with("trusted.SGI_") || name.starts_with("xfsroot."))
+  if (name == "system.richacl" || name.starts_with("trusted.SGI_") || name.starts_with("xfsroot."))
     return false;
   const char* stored = nullptr;
   const void* value = nullptr;
@@ -36,9 +36,19 @@ bool lacks_attribute(archive_entry* entry, std::string_view name) {
   return true;
 }
 
+// libarchive stores an id of 2^31 or more in an ACL as 0.
+bool has_large_id(archive_entry* entry, int acl_type) {
+  if (archive_entry_acl_reset(entry, acl_type) == 0) return false;
+  const char* name = nullptr;
+  for (int type = 0, permissions = 0, tag = 0, id = 0;
+       archive_entry_acl_next(entry, acl_type, &type, &permissions, &tag, &id, &name) == ARCHIVE_OK;)
+    if (id < 0 && (tag == ARCHIVE_ENTRY_ACL_USER || tag == ARCHIVE_ENTRY_ACL_GROUP)) return true;
+  return false;
+}
+
 // libarchive reports success if it cannot read an ACL or an extended attribute. Without the ACL, a restore
 // would give the rights of its mask to the file's group. Reads `fd`, or `source` if `fd` is negative.
-Status verify_attributes(archive_entry* entry, const std::string& source, int fd) {
+Status complete_attributes(archive_entry* entry, const std::string& source, int fd) {
   const auto unreadable = [&](int error) {
     return fail(ErrorCode::io,
                 fmt::format("Cannot read the ACL or the extended attributes of {}", entry_path(entry)),
@@ -49,12 +59,19 @@ Status verify_attributes(archive_entry* entry, const std::string& source, int fd
                                  : llistxattr(source.c_str(), names.data(), names.size());
   if (listed < 0) return errno == ENOTSUP || errno == ENOSYS ? Status{} : unreadable(errno);
   for (const auto& name : split(std::string(names.data(), static_cast<size_t>(listed)), '\0')) {
-    if (name.empty() || !lacks_attribute(entry, name)) continue;
-    const ssize_t size = fd >= 0 ? fgetxattr(fd, name.c_str(), nullptr, 0)
-                                 : lgetxattr(source.c_str(), name.c_str(), nullptr, 0);
-    if (size < 0 && errno != ENODATA && errno != ENOTSUP) return unreadable(errno);
+    const bool has_large_ids = (name == access_acl && has_large_id(entry, ARCHIVE_ENTRY_ACL_TYPE_ACCESS)) ||
+                               (name == default_acl && has_large_id(entry, ARCHIVE_ENTRY_ACL_TYPE_DEFAULT));
+    if (name.empty() || !(has_large_ids || lacks_attribute(entry, name))) continue;
+    std::string value(XATTR_SIZE_MAX, '\0');
+    const ssize_t size = fd >= 0 ? fgetxattr(fd, name.c_str(), value.data(), value.size())
+                                 : lgetxattr(source.c_str(), name.c_str(), value.data(), value.size());
+    if (size < 0 && (errno == ENODATA || errno == ENOTSUP)) continue;
+    if (size < 0) return unreadable(errno);
     constexpr ssize_t mode_only_acl_bytes = 4 + 3 * 8;  // a header, and entries for owner, group and others
-    if (size >= 0 && (name != access_acl || size > mode_only_acl_bytes)) return unreadable(EIO);
+    if (has_large_ids)  // A restore sets attributes last, so this exact copy replaces libarchive's ACL.
+      archive_entry_xattr_add_entry(entry, name.c_str(), value.data(), static_cast<size_t>(size));
+    else if (name != access_acl || size > mode_only_acl_bytes)
+      return unreadable(EIO);
   }
   return {};
 }
@@ -93,7 +110,7 @@ ArchivedFile describe_entry(archive_entry* entry) {
   const void* value = nullptr;
   size_t size = 0;
   archive_entry_xattr_reset(entry);
-  std::set<std::string> attributes;  // libarchive stores each attribute twice, in no fixed order
+  std::set<std::string> attributes;  // older archives have each attribute twice, in no fixed order
   while (archive_entry_xattr_next(entry, &name, &value, &size) == ARCHIVE_OK)
     attributes.insert(std::string(name) + "=" + std::string(static_cast<const char*>(value), size));
   for (const auto& attribute : attributes) out.attributes += attribute + "\n";
@@ -149,7 +166,7 @@ Result<ArchiveEntry> DiskEntries::read_source(const std::string& path, const std
   if (archive_read_disk_entry_from_file(disk_.get(), entry.get(), fd, nullptr) != ARCHIVE_OK)
     return fail(ErrorCode::io, fmt::format("Cannot read the metadata of {}", path),
                 std::max(0, archive_errno(disk_.get())));
-  RETURN_IF_ERROR(verify_attributes(entry.get(), source, fd));
+  RETURN_IF_ERROR(complete_attributes(entry.get(), source, fd));
   // These values change without a change of the content, and would make each capture a new version.
   archive_entry_unset_atime(entry.get());
   archive_entry_unset_ctime(entry.get());

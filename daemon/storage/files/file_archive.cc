@@ -24,6 +24,9 @@ class Packer {
   Result<FileArchive> pack(const FileScan& scan, const std::vector<std::string>& carried_paths,
                            const std::string& previous) {
     archive_write_set_format_pax(to_.get());
+    // The default adds a second header for each attribute, whose encoded name a reader takes for another
+    // attribute. libarchive before 3.4 ignores this option.
+    archive_write_set_format_option(to_.get(), "pax", "xattrheader", "LIBARCHIVE");
     archive_write_add_filter_zstd(to_.get());
     archive_write_set_bytes_in_last_block(to_.get(), 1);
     if (archive_write_open(to_.get(), &out_.data, nullptr, append, nullptr) != ARCHIVE_OK)

@@ -125,15 +125,16 @@ class Restorer {
     return false;
   }
 
-  Result<bool> has_metadata_of(archive_entry* entry) {
-    HOLDFAST_TRY(const ArchiveEntry local, disk_.read(entry_path(entry)));
+  bool has_metadata_of(archive_entry* entry) {
+    const auto local = disk_.read(entry_path(entry));
+    if (!local) return false;  // The restore replaces unreadable metadata.
     const auto facts = [](archive_entry* e) {
       const ArchivedFile f = describe_entry(e);
       const char* flags = archive_entry_fflags_text(e);  // only the flags that an archive can hold
       return std::tuple(f.mode, f.owner, f.group, f.modified_unix, archive_entry_mtime_nsec(e), f.access,
                         f.attributes, std::string(flags ? flags : ""));
     };
-    return facts(local.get()) == facts(entry);
+    return facts(local->get()) == facts(entry);
   }
 
   Status plan_entry(archive_entry* entry, const std::string& content) {
@@ -151,9 +152,8 @@ class Restorer {
     wanted_[path] = type;
     if (is_kept(path)) return {};
     HOLDFAST_TRY(bool same, compare_content(path, type == S_IFDIR ? "" : digest_of_entry(entry, content)));
-    if (same || (type == S_IFDIR && type_found(path) == S_IFDIR && flags_of_entry(entry) == 0)) {
-      HOLDFAST_TRY(same, has_metadata_of(entry));
-    }
+    if (same || (type == S_IFDIR && type_found(path) == S_IFDIR && flags_of_entry(entry) == 0))
+      same = has_metadata_of(entry);
     if (!same) changes_[path].reset(archive_entry_clone(entry));
     return {};
   }

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <sched.h>
 #include <sys/mount.h>
+#include <sys/xattr.h>
 
 #include <cstdlib>
 
@@ -151,6 +152,26 @@ TEST_F(OneResource, FilesWithOneNameKeepTheContentOfTheirDirectory) {
   sh("rm -r app");
   restore("v1");
   EXPECT_EQ(sh(describe), before);
+}
+
+TEST_F(OneResource, AclsKeepLargeIds) {
+  sh("setfacl -m u:3000000000:-,u:3000000001:r,g:3000000001:rw app/a; setfacl -dm u:3000000000:rx app");
+  const std::string describe = "getfacl -n app app/*", before = sh(describe);
+  store();
+  sh("rm -r app");
+  restore("v1");
+  EXPECT_EQ(sh(describe), before);
+}
+
+TEST_F(OneResource, AnAttributeWithAnUnusualNameStaysOneAttribute) {
+  const std::string file = root_ + "/app/a", name = "user.größe=100%";
+  if (setxattr(file.c_str(), name.c_str(), "", 0, 0) != 0) GTEST_SKIP() << "/tmp has no user attributes";
+  const ssize_t name_bytes = listxattr(file.c_str(), nullptr, 0);
+  store();
+  sh("rm -r app");
+  restore("v1");
+  EXPECT_EQ(getxattr(file.c_str(), name.c_str(), nullptr, 0), 0);
+  EXPECT_EQ(listxattr(file.c_str(), nullptr, 0), name_bytes);
 }
 
 TEST_F(OneResource, PathsThatCannotBeCheckpointedAreReported) {
