@@ -113,7 +113,10 @@ ArchivedFile describe_entry(archive_entry* entry) {
   std::set<std::string> attributes;  // older archives have each attribute twice, in no fixed order
   while (archive_entry_xattr_next(entry, &name, &value, &size) == ARCHIVE_OK)
     attributes.insert(std::string(name) + "=" + std::string(static_cast<const char*>(value), size));
-  for (const auto& attribute : attributes) out.attributes += attribute + "\n";
+  for (const auto& attribute : attributes) {
+    const bool is_acl = attribute.starts_with(access_acl) || attribute.starts_with(default_acl);
+    (is_acl ? out.exact_acls : out.attributes) += attribute + "\n";
+  }
   return out;
 }
 

@@ -39,6 +39,7 @@ struct ArchivedFile {
   uint64_t modified_unix = 0;      // seconds; 0 for a folder
   std::string content;             // of a file; of a link, where it leads
   std::string access, attributes;  // ACL as text, extended attributes; only to be compared
+  std::string exact_acls;          // binary ACLs with ids of 2^31 or more; releases before 0.4.0 stored none
 };
 // In the order of their paths. corrupt: it is no archive, not whole, or larger than pack_files() makes one.
 Result<std::vector<ArchivedFile>> read_archive(const std::string& data);

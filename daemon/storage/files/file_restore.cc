@@ -128,11 +128,13 @@ class Restorer {
   bool has_metadata_of(archive_entry* entry) {
     const auto local = disk_.read(entry_path(entry));
     if (!local) return false;  // The restore replaces unreadable metadata.
-    const auto facts = [](archive_entry* e) {
+    // The inexact ACL of an older archive must not replace the local ACL from which it was captured.
+    const bool is_exact = !describe_entry(entry).exact_acls.empty();
+    const auto facts = [&](archive_entry* e) {
       const ArchivedFile f = describe_entry(e);
       const char* flags = archive_entry_fflags_text(e);  // only the flags that an archive can hold
       return std::tuple(f.mode, f.owner, f.group, f.modified_unix, archive_entry_mtime_nsec(e), f.access,
-                        f.attributes, std::string(flags ? flags : ""));
+                        f.attributes, is_exact ? f.exact_acls : "", std::string(flags ? flags : ""));
     };
     return facts(local->get()) == facts(entry);
   }

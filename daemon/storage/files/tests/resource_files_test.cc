@@ -9,6 +9,7 @@
 
 #include "base/io/file_io.h"
 #include "base/process/process.h"
+#include "storage/files/archive_entries.h"
 
 namespace holdfast {
 namespace {
@@ -159,6 +160,26 @@ TEST_F(OneResource, AclsKeepLargeIds) {
   const std::string describe = "getfacl -n app app/*", before = sh(describe);
   store();
   sh("rm -r app");
+  restore("v1");
+  EXPECT_EQ(sh(describe), before);
+}
+
+TEST_F(OneResource, AnArchiveOfAnOlderReleaseLeavesALargeIdAlone) {
+  sh("setfacl -m u:3000000000:- app/a");
+  const std::string describe = "getfacl -n app/a", before = sh(describe);
+  std::string older(1 << 20, '\0');
+  size_t size = 0;
+  const Archive to(archive_write_new());
+  archive_write_set_format_pax(to.get());
+  ASSERT_EQ(archive_write_open_memory(to.get(), older.data(), older.size(), &size), ARCHIVE_OK);
+  ASSERT_TRUE(visit_archive(capture().archive, [&](archive_entry* entry, const std::string& content) {
+    archive_entry_xattr_clear(entry);
+    EXPECT_EQ(archive_write_header(to.get(), entry), ARCHIVE_OK);
+    EXPECT_EQ(archive_write_data(to.get(), content.data(), content.size()), std::ssize(content));
+    return Status{};
+  }));
+  ASSERT_EQ(archive_write_close(to.get()), ARCHIVE_OK);
+  version_ = older.substr(0, size);
   restore("v1");
   EXPECT_EQ(sh(describe), before);
 }
