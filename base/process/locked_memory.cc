@@ -5,9 +5,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
-#include <cstdint>
 #include <span>
 
 namespace holdfast {
@@ -46,25 +44,10 @@ int drop_loaders_pages(dl_phdr_info* library, size_t, void*) {
   return 0;
 }
 
-// Returns the size of the segment without the unwind tables at its end. They are a seventh of a program, and
-// a failover throws no exception. A linker that puts constants or code behind the tables saves nothing.
-size_t size_without_unwind_tables(const dl_phdr_info& program, const Segment& segment) {
-  static constexpr char constant[] = "constant";
-  const auto is_before = [&](auto* address, const Segment& tables) {
-    return reinterpret_cast<uintptr_t>(address) < program.dlpi_addr + tables.p_vaddr;
-  };
-  for (const Segment& tables : segments_of(program))
-    if (tables.p_type == PT_GNU_EH_FRAME && tables.p_vaddr >= segment.p_vaddr &&
-        is_before(constant, tables) && is_before(&lock_memory, tables))
-      return std::min(segment.p_filesz, tables.p_vaddr - segment.p_vaddr);
-  return segment.p_filesz;
-}
-
 // The executable is the first object. The non-zero result stops the iteration before the libraries.
 int read_in(dl_phdr_info* program, size_t, void* error) {
   for (const Segment& segment : segments_of(*program))
-    if (segment.p_type == PT_LOAD &&
-        mlock(begin_of(*program, segment), size_without_unwind_tables(*program, segment)) != 0)
+    if (segment.p_type == PT_LOAD && mlock(begin_of(*program, segment), segment.p_filesz) != 0)
       *static_cast<int*>(error) = errno;
   return 1;
 }

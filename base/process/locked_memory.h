@@ -5,8 +5,8 @@
 
 namespace holdfast {
 
-// Loads and locks all code and data of the executable, because a failover runs code that has never run
-// before. Other pages are locked at their first use, so unused parts of stacks and libraries cost no memory.
+// Loads and locks the whole executable, because a failover runs code that has never run before. Other pages
+// are locked at their first use, so unused parts of stacks and libraries cost no memory.
 Status lock_memory();
 
 }  // namespace holdfast
