@@ -89,11 +89,12 @@ void NodePreflight::ask_plugins(std::shared_ptr<const core::Tree> tree, const st
                                 const Look& beside,
                                 const std::function<void(Result<ReadinessProblems>)>& done) {
   lane_.post([program = config_.monitor_program, hello = hello_, results = results_, tree = std::move(tree),
-              group, beside, done] {
+              group, beside, done]() mutable {
     monitor::Preflight question;
     *question.mutable_hello() = hello;
     for (auto& order : core::preflight_orders(*tree, NodeId{hello.node_id()}, group))
       *question.add_orders() = std::move(order);
+    if (!beside) tree.reset();  // An update copies the whole database while a snapshot exists.
     auto found = ask(program, question);
     if (found && beside) beside(*tree, &*found);
     results.post([done, found = std::move(found)] { done(found); });
