@@ -1,6 +1,8 @@
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "core/commands/confirmation.h"
 #include "core/commands/planner.h"
@@ -23,55 +25,67 @@ bool holds(const Tree& tree, const tree::Precondition& precondition) {
   return tree.check(alone).has_value();
 }
 
-// Merges the transactions of the commands into one.
+// Merges the transactions of the commands into one. Changes stay serialized, which takes much less memory.
 class MergedUpdate {
  public:
   explicit MergedUpdate(const Tree& before) : before_(before) {}
 
   void add(const Transaction& step) {
     for (const auto& precondition : step.preconditions())
-      if (holds(before_, precondition) && required_.insert(precondition.SerializeAsString()).second) {
-        *merged_.add_preconditions() = precondition;
-        bytes_ += precondition.ByteSizeLong() + framing_bytes;
-      }
+      if (holds(before_, precondition))
+        if (const auto [bytes, is_new] = required_.insert(precondition.SerializeAsString()); is_new) {
+          preconditions_.push_back(&*bytes);
+          bytes_ += bytes->size() + framing_bytes;
+        }
     for (const auto& change : step.changes()) add(change);
   }
   // Lets the caller stop early. Tree::check() decides the cases close to the limit.
   bool too_large() const {
-    return bytes_ > TreeLimits::transaction_bytes_max ||
-           static_cast<size_t>(merged_.changes_size()) > TreeLimits::changes_max;
+    return bytes_ > TreeLimits::transaction_bytes_max || changes_.size() > TreeLimits::changes_max;
   }
-  Transaction& transaction() { return merged_; }
+  // The core processes a transaction that was allocated at once twice as fast as a scattered one.
+  Result<Transaction> transaction() const {
+    Transaction out;
+    out.mutable_changes()->Reserve(static_cast<int>(changes_.size()));
+    bool is_valid = true;
+    for (const std::string* bytes : preconditions_)
+      is_valid &= out.add_preconditions()->ParseFromString(*bytes);
+    for (const std::string& bytes : changes_) is_valid &= out.add_changes()->ParseFromString(bytes);
+    if (!is_valid)
+      return fail(ErrorCode::invalid_argument, "Cannot apply the configuration: a text is not valid UTF-8");
+    return out;
+  }
 
  private:
   static constexpr size_t framing_bytes = 2;  // at least, for a tag and a length
 
   void add(const Change& change) {
     const bool sets = change.kind() == Change::SET_VALUE;
+    const std::string created =
+        std::exchange(just_created_, change.kind() == Change::CREATE_KEY ? change.key() : "");
     // A counter that several commands increment is written only once.
     if (sets && change.key() == "cluster") {
-      const auto [earlier, is_new] = cluster_values_.emplace(change.name(), merged_.changes_size());
-      *(is_new ? merged_.add_changes() : merged_.mutable_changes(earlier->second)) = change;
+      const auto [earlier, is_new] = cluster_values_.emplace(change.name(), changes_.size());
+      (is_new ? changes_.emplace_back() : changes_[earlier->second]) = change.SerializeAsString();
+      if (!is_new) just_created_ = created;
       return;
     }
     if (change.key() == "cluster") cluster_values_.erase(change.name());
     // Setting a value also creates its key.
-    if (sets && !merged_.changes().empty()) {
-      const Change& last = *merged_.changes().rbegin();
-      if (last.kind() == Change::CREATE_KEY && last.key() == change.key()) {
-        bytes_ -= last.ByteSizeLong() + framing_bytes;
-        merged_.mutable_changes()->RemoveLast();
-      }
+    if (sets && !created.empty() && created == change.key()) {
+      bytes_ -= changes_.back().size() + framing_bytes;
+      changes_.pop_back();
     }
-    *merged_.add_changes() = change;
-    bytes_ += change.ByteSizeLong() + framing_bytes;
+    bytes_ += changes_.emplace_back(change.SerializeAsString()).size() + framing_bytes;
   }
 
   const Tree& before_;
-  Transaction merged_;
-  size_t bytes_ = 0;                           // a lower bound
-  std::set<std::string> required_;             // Most commands share their preconditions.
-  std::map<std::string, int> cluster_values_;  // the position of each change
+  std::set<std::string> required_;                 // Most commands share their preconditions.
+  std::vector<const std::string*> preconditions_;  // the elements of required_, in the order of the commands
+  std::deque<std::string> changes_;
+  std::string just_created_;                      // the key that the last change creates, if any
+  size_t bytes_ = 0;                              // a lower bound
+  std::map<std::string, size_t> cluster_values_;  // the position of each change
 };
 
 Transaction raise_counter(const Tree& tree, const NumberField& counter, uint64_t next) {
@@ -198,7 +212,8 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
   for (const auto& name : apply.awaiting_files())
     if (valid_component(name) && scratch.exists(resource_path(name)))
       update.add(Edit().set(resource_path(name), resource::AwaitsFiles, true).done());
-  out.transaction = std::move(update.transaction());
+  scratch = {};  // The transaction reuses this memory.
+  HOLDFAST_TRY(out.transaction, update.transaction());
   forget_deleted_objects(tree, &out.transaction);
   out.cause =
       fmt::format("{}, asked by {}", number == 1 ? "a change" : fmt::format("{} changes at once", number),
@@ -207,8 +222,6 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
   add_expected(tree, now, apply, &out.transaction);
   RETURN_IF_ERROR(tree.check(out.transaction));
   if (apply.only_judge()) out.transaction.Clear();
-  // The transaction is scattered across the heap. The core processes a compact copy twice as fast.
-  out.transaction = Transaction(out.transaction);
   return out;
 }
 
