@@ -21,8 +21,8 @@ namespace {
 
 // Returns 0 or an errno. `spare` is the first of the numbers that the detour of the descriptors can use.
 #if __GLIBC_PREREQ(2, 34)
-int spawn_program(pid_t* pid, const char* path, char* const* argv, const std::vector<int>& descriptors,
-                  int spare) {
+int spawn_program(pid_t* pid, const char* path, char* const* argv, char* const* environment,
+                  const std::vector<int>& descriptors, int spare) {
   const int count = static_cast<int>(descriptors.size());
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
@@ -40,15 +40,15 @@ int spawn_program(pid_t* pid, const char* path, char* const* argv, const std::ve
   posix_spawnattr_setsigdefault(&attributes, &signals);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
 
-  const int error = posix_spawn(pid, path, &actions, &attributes, argv, environ);
+  const int error = posix_spawn(pid, path, &actions, &attributes, argv, environment);
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&actions);
   return error;
 }
 #else
 // The posix_spawn() of this glibc cannot close the remaining descriptors.
-int spawn_program(pid_t* pid, const char* path, char* const* argv, const std::vector<int>& descriptors,
-                  int spare) {
+int spawn_program(pid_t* pid, const char* path, char* const* argv, char* const* environment,
+                  const std::vector<int>& descriptors, int spare) {
   const int count = static_cast<int>(descriptors.size());
   int error = 0;
   const auto execute = [&] {
@@ -59,7 +59,7 @@ int spawn_program(pid_t* pid, const char* path, char* const* argv, const std::ve
     sigset_t none;
     sigemptyset(&none);
     if (ready && close_descriptors_from(count) == 0 && sigprocmask(SIG_SETMASK, &none, nullptr) == 0)
-      execv(path, argv);
+      execve(path, argv, environment);
     error = errno;
     return 127;
   };
@@ -73,11 +73,14 @@ int spawn_program(pid_t* pid, const char* path, char* const* argv, const std::ve
 }  // namespace
 
 Result<pid_t> start_program(const std::string& path, const std::vector<std::string>& argv,
-                            const std::vector<int>& descriptors) {
+                            const std::vector<int>& descriptors, const std::vector<std::string>& variables) {
+  std::vector<std::string> environment = variables;
+  for (char** variable = environ; *variable != nullptr; ++variable) environment.emplace_back(*variable);
   int spare = static_cast<int>(descriptors.size());
   for (const int fd : descriptors) spare = std::max(spare, fd + 1);
   pid_t pid = -1;
-  if (const int error = spawn_program(&pid, path.c_str(), c_strings(argv).data(), descriptors, spare);
+  if (const int error = spawn_program(&pid, path.c_str(), c_strings(argv).data(),
+                                      c_strings(environment).data(), descriptors, spare);
       error != 0)
     return fail(ErrorCode::io, "Cannot start " + argv[0], error,
                 "Check the installation with: " + distribution_value("verify-holdfast"));

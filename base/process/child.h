@@ -9,9 +9,11 @@
 namespace holdfast {
 
 // Starts a program with default signal handling. The program's descriptor N is `descriptors[N]`; all others
-// are closed. The caller must reap the child.
+// are closed. `variables` are NAME=VALUE pairs that the environment lacks.
+// The caller must reap the child.
 Result<pid_t> start_program(const std::string& path, const std::vector<std::string>& argv,
-                            const std::vector<int>& descriptors);
+                            const std::vector<int>& descriptors,
+                            const std::vector<std::string>& variables = {});
 
 // Runs `work` in a forked copy of this process, which exits with the result. Returns the pid, or -1 with
 // errno.

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/process/locked_memory.h"
+#include "base/process/small_thread_caches.h"
 #include "check/probes/fencing.h"
 #include "check/probes/inspection.h"
 #include "check/probes/preflight.h"
@@ -87,6 +88,7 @@ int main(int argc, char** argv) {
   signal(SIGPIPE, SIG_IGN);
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   widen_futex_hash();
+  holdfast::unset_small_thread_cache_variables();
   mallopt(M_TRIM_THRESHOLD, 1 << 20);
   // Without these rights it works all the same, only later under load or memory pressure.
   if (const auto locked = holdfast::lock_memory(); !locked)

@@ -80,3 +80,20 @@ def test_systemds_watchdog_is_fed_while_an_earlier_life_is_cleaned_up(monkeypatc
 def test_programs_inherit_no_filter(name):
     """They would run by hand, and fail as resources."""
     assert not re.search(rf"^{name}=(?!no$)", UNIT.read_text(), re.MULTILINE)
+
+
+@pytest.mark.parametrize("tunables", [None, "glibc.malloc.arena_max=8"])
+def test_programs_inherit_only_the_administrators_tunables(monkeypatch, tmp_path, tunables):
+    monkeypatch.delenv("GLIBC_TUNABLES", raising=False)
+    if tunables:
+        monkeypatch.setenv("GLIBC_TUNABLES", tunables)
+    with Cluster(1) as c:
+        (node,) = c.nodes
+        program, seen = tmp_path / "program", tmp_path / "seen"
+        program.write_text(f'echo "${{GLIBC_TUNABLES-None}}" >{seen}; exec sleep infinity')
+        node.cli("group", "create", "app")
+        node.cli("resource", "create", "app", "--group", "app", "--type", "generic-program", f"CommandLine=/bin/sh {program}")
+        node.cli("group", "online", "app")
+        assert wait_for("the program has written", lambda: seen.exists() and seen.read_text()) == f"{tunables}\n"
+        (monitor,) = node.monitor_pids()
+        assert (tunables or "glibc.malloc.tcache_max") in Path(f"/proc/{monitor}/environ").read_text()

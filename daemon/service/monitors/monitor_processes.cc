@@ -19,6 +19,7 @@
 #include "base/io/file_io.h"
 #include "base/io/frame.h"
 #include "base/process/child.h"
+#include "base/process/small_thread_caches.h"
 #include "base/process/unkillable.h"
 #include "base/time/clock.h"
 #include "service/monitors/state_directories.h"
@@ -221,7 +222,8 @@ Result<std::unique_ptr<MonitorProcess>> MonitorProcesses::start(
                                    std::to_string(config.watchdog_s)});
   std::vector<int> descriptors{0, 1, 2, ends.second.get()};
   if (config.gate_descriptor >= 0) descriptors.push_back(config.gate_descriptor);
-  HOLDFAST_TRY(const pid_t pid, start_program(program_, command, descriptors));
+  HOLDFAST_TRY(const pid_t pid,
+               start_program(program_, command, descriptors, small_thread_cache_variables()));
   auto connection =
       std::make_shared<Connection>(io_, ends.first.release(), std::move(heard), std::move(hung_up));
   return std::make_unique<Child>(pid, std::move(connection));
