@@ -10,6 +10,7 @@ import pathlib
 
 from conftest import REPEAT
 from hfcluster import Cluster, Node, wait_for
+from restoring import await_capture
 from scenario import online_on
 
 # Counts in a file of its node, and notes for the test what it found when it began and what it wrote last.
@@ -70,6 +71,17 @@ def test_a_program_finds_its_newest_state(tmp_path):
             at = max(i for i, (word, _) in enumerate(log) if word == "found")
             # It may have been ended between its last write and the note about it.
             assert log[at][1] in (log[at - 1][1], log[at - 1][1] + 1), f"it had written {log[at - 1][1]} and found {log[at][1]}"
+
+
+def test_diff_shows_a_change_between_two_large_ids_of_an_acl():
+    with Cluster(1, journals=True) as c:
+        (node,) = c.nodes
+        node.exec("sh", "-c", "touch /srv/app.conf && setfacl -m u:3000000000:r /srv/app.conf")
+        node.start_app("CheckpointFiles=/srv/app.conf")
+        await_capture(node, "app")
+        node.cli("group", "offline", "app")
+        node.exec("setfacl", "-b", "-m", "u:3000000001:r", "/srv/app.conf")
+        assert [change["what"] for change in node.json("checkpoint", "diff", "app")["changes"]] == [["ACL"]]
 
 
 def test_an_older_version_comes_back(tmp_path):

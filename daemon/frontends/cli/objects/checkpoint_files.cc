@@ -103,7 +103,9 @@ FileChange compare(const ArchivedFile& before, const ArchivedFile& after) {
   note("mode", mode_text(before), mode_text(after));
   note("owner", before.owner, after.owner);
   note("group", before.group, after.group);
-  if (before.access != after.access) out.what.emplace_back("ACL");
+  const bool are_exact = !before.exact_acls.empty() && !after.exact_acls.empty();
+  if (before.access != after.access || (are_exact && before.exact_acls != after.exact_acls))
+    out.what.emplace_back("ACL");
   if (before.attributes != after.attributes) out.what.emplace_back("extended attributes");
   if (before.kind == Kind::link && after.kind == Kind::link)
     note("target", before.content, after.content);
