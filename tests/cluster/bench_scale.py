@@ -12,6 +12,8 @@ from figures import cpu_time, must, report
 from hfcluster import Cluster, wait_for
 
 FACTOR_MAX = 15
+# The nodes' periodic work can cost as much as one of these queries, so the cheapest run counts.
+RUNS = {"status": 3, "status-json": 3}
 PROGRAM = {"Type": "generic-program", "CommandLine": "/bin/true"}
 OFFLINE = {"PersistentState": 0}
 
@@ -121,8 +123,11 @@ def costs(shape: str, size: int) -> dict[str, Cost]:
     with Cluster(2) as cluster:
         cluster.nodes[0].cli("cluster", "set", "HeartbeatTimeoutMs=4000")  # CPU time can be measured on a busy machine
         for name, words in commands(shape, size, cluster.folder):
-            wait_until_quiet(cluster)
-            found[name] = measure(cluster, *words, exit_codes=(0, 1) if (shape, name) == ("addresses", "drill") else (0,))
+            runs = []
+            for _ in range(RUNS.get(name, 1)):
+                wait_until_quiet(cluster)
+                runs.append(measure(cluster, *words, exit_codes=(0, 1) if (shape, name) == ("addresses", "drill") else (0,)))
+            found[name] = dataclasses.replace(runs[0], seconds=min(run.seconds for run in runs))
     return found
 
 
