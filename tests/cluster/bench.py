@@ -362,14 +362,14 @@ def updates(seconds: int) -> None:
             c.form()
             c.nodes[0].cli("cluster", "set", "ClusterLogLevel=3")  # as stock; these nodes write down every value otherwise
         owners, lun = [settled_locker(c) for c in clusters], clusters[0].target.add_lun(2, 64)
-        many, *_ = [load(node, node.socket, 32, seconds, 200) for node in owners]
+        many, *released_many = [load(node, node.socket, 32, seconds, 200) for node in owners]
         # The speed of the machine changes within seconds, so the update and its baselines take turns.
         turns = [(load(owners[0], "lun", lun, 2000), *(load(node, node.socket, 1, 1, 200) for node in owners)) for _ in range(2 * seconds)]
     write, one, *released = ({name: statistics.median(run[name] for run in runs) for name in ("p50_us", "p99_us")} for runs in zip(*turns))
     ratio, per_write = one["p50_us"] / write["p50_us"], many["per_second"] * write["p50_us"] / 1e6
     ratio_max = 3.1  # the published result of 0.3.0
     if released:
-        report("updates-0.3.0", **released[0])
+        report("updates-0.3.0", per_s_32_clients=released_many[0]["per_second"], **released[0])
         ratio_max = released[0]["p50_us"] / write["p50_us"] * EQUAL_TIME_RATIO
     report("updates", per_s_32_clients=many["per_second"], p50_us_32=many["p50_us"], p99_us_32=many["p99_us"],
            p50_us_1=one["p50_us"], p99_us_1=one["p99_us"], lun_p50_us=write["p50_us"], lun_p99_us=write["p99_us"],

@@ -33,10 +33,10 @@ def unpack_as_build(package: pathlib.Path, directory: pathlib.Path) -> pathlib.P
 
 
 @contextlib.contextmanager
-def compared_builds(nodes: int = 3) -> Iterator[list[dict[int, pathlib.Path]]]:
-    """Yields the `builds` of a cluster for this build, and then for 0.3.0 if its package is available."""
+def compared_builds() -> Iterator[list[dict[int, pathlib.Path]]]:
+    """Yields the `builds` of three nodes for this build, and then for 0.3.0 if its package is available."""
     with tempfile.TemporaryDirectory() as directory:
         builds = [BUILD]
         if package := find_package("0.3.0"):
             builds.append(unpack_as_build(package, pathlib.Path(directory)))
-        yield [dict.fromkeys(range(1, nodes + 1), build) for build in builds]
+        yield [dict.fromkeys((1, 2, 3), build) for build in builds]

@@ -8,6 +8,7 @@ import random
 import pytest
 from alerting import Alertmanager, Hook, Program, add_groups, recipient, start_sender, warning_codes
 from hfcluster import Cluster, Node, run, wait_for
+from releases import find_package
 from unpacked import Unpacked
 
 QUICK = ("--warning-delay", "2", "--repeat", "2")
@@ -146,11 +147,10 @@ def test_a_refused_alert_of_the_drill_is_retried():
 @pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
 def test_the_recipients_and_alerts_of_a_released_sender_are_continued(programs, tmp_path, release):
     """Alerts were introduced in 0.2.0."""
-    given = os.environ.get("HOLDFAST_RELEASED", "")
-    packages = run("find", given, "-name", f"holdfast_{release}*.deb").stdout.split() if given else []
-    if not packages:
+    package = find_package(release)
+    if not package:
         pytest.skip("HOLDFAST_RELEASED has no such package")
-    run("dpkg-deb", "-x", packages[0], tmp_path)
+    run("dpkg-deb", "-x", package, tmp_path)
     (tmp_path / "usr/bin/holdfast-alert").symlink_to(tmp_path / "usr/lib/holdfast/holdfast-alert")
     with Cluster(1) as c, Alertmanager(c, programs) as manager, Hook(c) as hook:
         (node,) = c.nodes
