@@ -221,7 +221,7 @@ class FenceSettings {
 
 void translate_fencing(Translation& t) {
   const bool enabled = parse_boolean(fencing_property(t, "enabled"), true);
-  const std::string& watchdog = fencing_property(t, "watchdog-timeout");
+  const std::string watchdog = fencing_property(t, "watchdog-timeout");
   t.has_fencing = enabled && !watchdog.empty() && parse_time_ms(watchdog) != 0;
   for (const Element& level : t.cib.section("fencing-topology").children)
     t.report.add(level.id(), "fence-level", Report::Audience::cluster);
