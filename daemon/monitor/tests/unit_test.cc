@@ -84,6 +84,10 @@ class SystemdUnit : public ::testing::Test {
                "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=systemd-run -q --unit=apart -p "
                "Restart=always -p RestartSec=0 /bin/sh -c '" +
                    living);
+    write_unit("naming.service",
+               "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=systemd-run -q --unit=named -p "
+               "'ExecStopPost=/bin/sleep 0.2' /bin/sh -c '" +
+                   living);
     write_unit("fleeing.service",
                "[Service]\nExecStart=/bin/sh -c 'mkdir -p /sys/fs/cgroup/elsewhere; echo $$$$ "
                ">/sys/fs/cgroup/elsewhere/cgroup.procs; " +
@@ -383,6 +387,17 @@ TEST_F(SystemdUnit, WhatRunsOutsideOfItsGroupIsHeldAndEnded) {
     EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE) << unit;
     EXPECT_FALSE(lives()) << unit;
     EXPECT_EQ(read_text(m.state_dir() + "/resources.json").find("\"kind\""), std::string::npos) << unit;
+  }
+}
+
+TEST_F(SystemdUnit, AKilledTransientServiceFreesItsName) {
+  MonitorProcess m({});
+  m.run(Order::OPEN, "u", "systemd-unit", {{"Unit", "naming"}});
+  for (const auto stop : {Order::TERMINATE, Order::OFFLINE, Order::TERMINATE}) {
+    ASSERT_EQ(m.run(Order::ONLINE, "u", "", {{"Unit", "naming"}}).state(), State::ONLINE);
+    EXPECT_TRUE(eventually(lives));
+    EXPECT_EQ(m.run(stop, "u").state(), State::OFFLINE);
+    EXPECT_FALSE(lives());
   }
 }
 

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <utility>
 
 #include "base/time/clock.h"
@@ -15,6 +16,7 @@ namespace {
 
 constexpr Duration systemd_patience = Duration::milliseconds(4000);
 constexpr Duration engine_stop_timeout = Duration::seconds(20);  // on a machine that has much to end
+constexpr Duration removal_timeout = Duration::seconds(2);
 constexpr Duration unclear_after = Duration::seconds(8);
 constexpr Duration between_looks = Duration::milliseconds(20);
 
@@ -50,6 +52,22 @@ Note note_of(const std::vector<std::string>& command) {
 void signal_all(const std::map<pid_t, uint64_t>& processes, int number) {
   for (const auto& [pid, start] : processes)
     if (runs(pid, start)) ::kill(pid, number);
+}
+
+// A killed transient service stays failed and keeps its name, so systemd-run could not create it again.
+void remove_transient_services(std::set<std::string> names) {
+  std::erase_if(names, [](const std::string& name) {
+    return !name.ends_with(".service") || access(("/run/systemd/transient/" + name).c_str(), F_OK) != 0;
+  });
+  if (names.empty()) return;
+  for (const char* verb : {"stop", "reset-failed"}) {
+    std::vector<std::string> command = {"systemctl", "--job-mode=ignore-dependencies", verb, "--"};
+    command.insert(command.end(), names.begin(), names.end());
+    // The exit status is useless, because systemctl also fails for a unit that is already gone.
+    if (const auto ran = run_program(command, removal_timeout); !ran)
+      fprintf(stderr, "holdfast-monitor: Cannot remove %s: %s, ignoring\n", names.begin()->c_str(),
+              ran.error().text().c_str());
+  }
 }
 
 }  // namespace
@@ -153,6 +171,7 @@ std::string Outside::kill(Duration limit) {
     std::lock_guard lock(mutex_);
     for (auto& [path, group] : groups_) group.maker_knows = group.end_command.empty();
   }
+  std::set<std::string> killed_units;
   while (true) {
     // Asked first: what becomes known after that is killed in the next round.
     const bool more = expects();
@@ -161,11 +180,13 @@ std::string Outside::kill(Duration limit) {
     // Without a control group, only another look shows whether a killed process had just forked.
     const bool may_have_forked = owner_.group.empty() && has_processes();
     const Duration pause = pause_after(begun, between_looks);
+    for (auto& unit : units()) killed_units.insert(std::move(unit));
     kill_known();
     tell_makers();
     std::string left = running();
     if (left.empty() && !more) {
       if (may_have_forked) continue;
+      remove_transient_services(std::move(killed_units));
       forget_all();
       return left;
     }
