@@ -12,6 +12,7 @@ import shutil
 import pytest
 from hfcluster import BUILD, Cluster, run, wait_for
 from releases import find_package, unpack_as_build
+from restoring import await_capture, start_group
 from scenario import make_group, never_twice, online_on
 from witnesses import WitnessCluster, set_witnesses
 
@@ -167,3 +168,19 @@ def test_the_way_back_ends_with_the_cluster_upgrade(released):
         n2.start()
         wait_for("the release names the level", lambda: "level" in n2.status()["phase_reason"], 30)
         assert n1.is_member() and not n2.is_member()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("released", ["0.3.0"], indirect=True)
+def test_an_acl_with_large_ids_reaches_the_next_node_after_an_upgrade(released):
+    with Cluster(2, journals=True, builds={1: released, 2: released}) as c:
+        n1, n2 = c.nodes
+        before = n1.sh("echo x >/srv/f; setfacl -m u:3000000000:-,u:3000000001:- /srv/f; getfacl -cnp /srv/f")
+        start_group(n1, "app", "CheckpointFiles=/srv/f")
+        await_capture(n1, "app")
+        n1.cli("group", "offline", "app")
+        for node in n2, n1:
+            c.upgrade(node, BUILD)
+        n1.cli("group", "online", "app", "--node", "n1")
+        n1.cli("group", "move", "app", "n2")
+        assert [node.sh("getfacl -cnp /srv/f") for node in c.nodes] == [before, before]

@@ -120,6 +120,18 @@ ArchivedFile describe_entry(archive_entry* entry) {
   return out;
 }
 
+void narrow_acl_ids(archive_entry* entry) {
+  if (!has_large_id(entry, ARCHIVE_ENTRY_ACL_TYPE_POSIX1E)) return;
+  const ArchiveEntry wide(archive_entry_clone(entry));
+  archive_entry_acl_clear(entry);
+  archive_entry_acl_reset(wide.get(), ARCHIVE_ENTRY_ACL_TYPE_POSIX1E);
+  const char* name = nullptr;
+  for (int type = 0, permissions = 0, tag = 0, id = 0;
+       archive_entry_acl_next(wide.get(), ARCHIVE_ENTRY_ACL_TYPE_POSIX1E, &type, &permissions, &tag, &id,
+                              &name) == ARCHIVE_OK;)
+    archive_entry_acl_add_entry(entry, type, permissions, tag, std::max(id, 0), name);
+}
+
 Status visit_archive(const std::string& data,
                      const std::function<Status(archive_entry*, std::string&)>& visit) {
   const Archive from(archive_read_new());

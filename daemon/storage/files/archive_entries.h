@@ -27,6 +27,8 @@ inline constexpr char parent_suffix[] = "/.";
 std::string entry_path(archive_entry* entry);
 // Returns the metadata of an entry, and the target of a link.
 ArchivedFile describe_entry(archive_entry* entry);
+// Changes the ACL of a local entry as an archive does: each id of 2^31 or more becomes 0, and equal ids merge.
+void narrow_acl_ids(archive_entry* entry);
 
 // Calls `visit` with each entry and its content. Returns `corrupt` if the archive is damaged or too large.
 Status visit_archive(const std::string& data,

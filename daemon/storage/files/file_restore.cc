@@ -128,15 +128,18 @@ class Restorer {
   bool has_metadata_of(archive_entry* entry) {
     const auto local = disk_.read(entry_path(entry));
     if (!local) return false;  // The restore replaces unreadable metadata.
-    // The inexact ACL of an older archive must not replace the local ACL from which it was captured.
-    const bool is_exact = !describe_entry(entry).exact_acls.empty();
-    const auto facts = [&](archive_entry* e) {
-      const ArchivedFile f = describe_entry(e);
+    narrow_acl_ids(local->get());
+    const ArchivedFile found = describe_entry(local->get()), wanted = describe_entry(entry);
+    const auto facts = [](archive_entry* e, const ArchivedFile& f) {
       const char* flags = archive_entry_fflags_text(e);  // only the flags that an archive can hold
       return std::tuple(f.mode, f.owner, f.group, f.modified_unix, archive_entry_mtime_nsec(e), f.access,
-                        f.attributes, is_exact ? f.exact_acls : "", std::string(flags ? flags : ""));
+                        f.attributes, std::string(flags ? flags : ""));
     };
-    return facts(local->get()) == facts(entry);
+    if (facts(local->get(), found) != facts(entry, wanted)) return false;
+    if (!wanted.exact_acls.empty()) return found.exact_acls == wanted.exact_acls;
+    // The inexact ACL of an older archive must not replace the local ACL from which it was captured.
+    if (!found.exact_acls.empty() && options_.on_kept_acl) options_.on_kept_acl();
+    return true;
   }
 
   Status plan_entry(archive_entry* entry, const std::string& content) {

@@ -1,6 +1,7 @@
 // Makes local files match an archive, without destroying the only copy of any file. Blocks.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -23,6 +24,7 @@ struct RestoreOptions {
   std::string state_dir, resource;  // for save_files()
   FileDigests stored;               // contents that need no copy
   StoppedFiles keep;  // a file that is still in this state stays, and a deleted file stays deleted
+  std::function<void()> on_kept_acl;  // called if a local ACL is more exact than the archive
 };
 
 // Restores the files at and below `paths`. Creates missing parent directories, and changes no existing

@@ -134,7 +134,8 @@ Result<std::string> ResourceFiles::restore(const std::string& archive, const std
                                            uint64_t lineage, const Paths& paths) {
   RETURN_IF_ERROR(load_record());
   const Paths roots = allowed(paths);
-  RestoreOptions options{state_dir_, resource_, {}, {}};
+  bool has_kept_acl = false;
+  RestoreOptions options{state_dir_, resource_, {}, {}, [&] { has_kept_acl = true; }};
   if (lineage != 0 && record_->lineage() == lineage) options.stored = to_map(record_->stored());
   if (record_->unstored_base() == version)
     options.keep = {{record_->unstored_roots().begin(), record_->unstored_roots().end()},
@@ -145,7 +146,7 @@ Result<std::string> ResourceFiles::restore(const std::string& archive, const std
   covered_ = {roots.begin(), roots.end()};
   // Parent directories and user ids differ between nodes. Such a difference must not become a new version.
   previous_ = archive;
-  if (options.keep.roots.empty())
+  if (options.keep.roots.empty() && !has_kept_acl)
     if (auto local = pack_files(roots);
         local && digests_of(local->data).value_or(FileDigests{}) == to_map(record_->stored()))
       previous_ = std::move(local->data);

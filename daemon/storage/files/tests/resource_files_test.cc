@@ -164,9 +164,10 @@ TEST_F(OneResource, AclsKeepLargeIds) {
   EXPECT_EQ(sh(describe), before);
 }
 
-TEST_F(OneResource, AnArchiveOfAnOlderReleaseLeavesALargeIdAlone) {
-  sh("setfacl -m u:3000000000:- app/a");
-  const std::string describe = "getfacl -n app/a", before = sh(describe);
+TEST_F(OneResource, AnArchiveOfAnOlderReleaseLeavesLargeIdsAlone) {
+  sh("setfacl -m u:3000000000:- app/a; setfacl -m u:3000000000:-,u:3000000001:r app/b");
+  sh("setfacl -m u:0:r,u:7:w,u:3000000000:- app/c; setfacl -dm g:3000000000:rx,g:3000000001:- app");
+  const std::string describe = "getfacl -n app app/*", before = sh(describe);
   std::string older(1 << 20, '\0');
   size_t size = 0;
   const Archive to(archive_write_new());
@@ -182,6 +183,8 @@ TEST_F(OneResource, AnArchiveOfAnOlderReleaseLeavesALargeIdAlone) {
   version_ = older.substr(0, size);
   restore("v1");
   EXPECT_EQ(sh(describe), before);
+  const std::string baseline = files_->baseline();
+  EXPECT_NE(capture().archive, baseline) << "the exact ACLs must become a new version";
 }
 
 TEST_F(OneResource, AnAttributeWithAnUnusualNameStaysOneAttribute) {
