@@ -86,21 +86,12 @@ function(holdfast_library name)
   endif()
 endfunction()
 
-# The relocation table is locked in memory with the program. glibc reads its packed form from 2.36.
-include(CheckLinkerFlag)
-include(CheckSymbolExists)
-check_symbol_exists(DT_RELR elf.h HOLDFAST_LOADER_HAS_RELR)
-check_linker_flag(C LINKER:-z,pack-relative-relocs,--fatal-warnings HOLDFAST_LINKER_HAS_RELR)
-if(HOLDFAST_LOADER_HAS_RELR AND HOLDFAST_LINKER_HAS_RELR)
-  set(HOLDFAST_PACKED_RELOCATIONS LINKER:-z,pack-relative-relocs)
-endif()
-
 # holdfast_program(NAME [LIGHT] SOURCES a.cc LINK x y)
 # Declares an installed program. Its object files are the target NAME_objects, which the upgrade tests link again.
 function(holdfast_program name)
   holdfast_library(${name}_objects ${ARGN} TYPE OBJECT)
   # Bind symbols at startup, so that a first call during a failover never reads a symbol table from disk.
-  target_link_options(${name}_objects INTERFACE LINKER:-z,now ${HOLDFAST_PACKED_RELOCATIONS})
+  target_link_options(${name}_objects INTERFACE LINKER:-z,now)
   add_executable(${name})
   target_link_libraries(${name} PRIVATE ${name}_objects)
   add_dependencies(programs ${name})
