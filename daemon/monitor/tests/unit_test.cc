@@ -401,6 +401,19 @@ TEST_F(SystemdUnit, AKilledTransientServiceFreesItsName) {
   }
 }
 
+TEST_F(SystemdUnit, ACrashedTransientServiceFreesItsName) {
+  for (int round = 0; round < 2; ++round) {
+    MonitorProcess m({});
+    m.bring_up("u", "systemd-unit", {{"Unit", "naming"}});
+    ASSERT_TRUE(eventually(lives));
+    const pid_t pid = main_pid("named");
+    ASSERT_GT(pid, 0);
+    kill(pid, SIGKILL);
+    ASSERT_TRUE(eventually([] { return state("named") == "failed"; }));
+    EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE);
+  }
+}
+
 TEST_F(SystemdUnit, TheSweepEndsWhatRanOutsideOfItsGroup) {
   for (auto [unit, note] : {std::pair{"scoped", "apart.scope"}, std::pair{"delegating", "apart.service"},
                             std::pair{"fleeing", "INVOCATION_ID"}, std::pair{"virtual", "vm1"}}) {
