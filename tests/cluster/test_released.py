@@ -184,3 +184,4 @@ def test_an_acl_with_large_ids_reaches_the_next_node_after_an_upgrade(released):
         n1.cli("group", "online", "app", "--node", "n1")
         n1.cli("group", "move", "app", "n2")
         assert [node.sh("getfacl -cnp /srv/f") for node in c.nodes] == [before, before]
+        assert "Kept the local ACL of /srv/f" in n1.cli("events").stdout

@@ -138,7 +138,7 @@ class Restorer {
     if (facts(local->get(), found) != facts(entry, wanted)) return false;
     if (!wanted.exact_acls.empty()) return found.exact_acls == wanted.exact_acls;
     // The inexact ACL of an older archive must not replace the local ACL from which it was captured.
-    if (!found.exact_acls.empty() && options_.on_kept_acl) options_.on_kept_acl();
+    if (!found.exact_acls.empty() && options_.on_kept_acl) options_.on_kept_acl(found.path);
     return true;
   }
 

@@ -24,7 +24,8 @@ struct RestoreOptions {
   std::string state_dir, resource;  // for save_files()
   FileDigests stored;               // contents that need no copy
   StoppedFiles keep;  // a file that is still in this state stays, and a deleted file stays deleted
-  std::function<void()> on_kept_acl;  // called if a local ACL is more exact than the archive
+  std::function<void(const std::string& path)>
+      on_kept_acl;  // called if a local ACL is more exact than the archive
 };
 
 // Restores the files at and below `paths`. Creates missing parent directories, and changes no existing

@@ -134,19 +134,24 @@ Result<std::string> ResourceFiles::restore(const std::string& archive, const std
                                            uint64_t lineage, const Paths& paths) {
   RETURN_IF_ERROR(load_record());
   const Paths roots = allowed(paths);
-  bool has_kept_acl = false;
-  RestoreOptions options{state_dir_, resource_, {}, {}, [&] { has_kept_acl = true; }};
+  Paths kept_acls;
+  RestoreOptions options{state_dir_, resource_, {}, {}, [&](const auto& path) { kept_acls.push_back(path); }};
   if (lineage != 0 && record_->lineage() == lineage) options.stored = to_map(record_->stored());
   if (record_->unstored_base() == version)
     options.keep = {{record_->unstored_roots().begin(), record_->unstored_roots().end()},
                     to_map(record_->unstored_stamps())};
   HOLDFAST_TRY(std::string remark, restore_files(archive, roots, options));
   if (!options.keep.roots.empty()) remark += "Kept the changes that were not stored at the last stop. ";
+  if (!kept_acls.empty())
+    remark += fmt::format(
+        "Kept the local ACL of {}{}, because the stored version lacks ids of 2^31 or more. "
+        "Check for outdated entries with 'getfacl -n'. ",
+        kept_acls.front(), kept_acls.size() > 1 ? " and other files" : "");
   if (const Status recorded = stored(archive, lineage); !recorded) remark += recorded.error().text();
   covered_ = {roots.begin(), roots.end()};
   // Parent directories and user ids differ between nodes. Such a difference must not become a new version.
   previous_ = archive;
-  if (options.keep.roots.empty() && !has_kept_acl)
+  if (options.keep.roots.empty() && kept_acls.empty())
     if (auto local = pack_files(roots);
         local && digests_of(local->data).value_or(FileDigests{}) == to_map(record_->stored()))
       previous_ = std::move(local->data);
