@@ -401,16 +401,26 @@ TEST_F(SystemdUnit, AKilledTransientServiceFreesItsName) {
   }
 }
 
-TEST_F(SystemdUnit, ACrashedTransientServiceFreesItsName) {
-  for (int round = 0; round < 2; ++round) {
+TEST_F(SystemdUnit, ATransientServiceWithoutProcessesStopsWithItsResource) {
+  for (const auto& each :
+       {std::pair{"", "failed"}, std::pair{"-p Restart=always -p RestartSec=1h", "auto-restart"},
+        std::pair{"--remain-after-exit -p SuccessExitStatus=KILL", "exited"}}) {
+    write_unit("launcher.service",
+               fmt::format("[Service]\nType=oneshot\nRemainAfterExit=yes\n"
+                           "ExecStart=systemd-run -q --unit=launched {} /bin/sleep 1000\n",
+                           each.first));
+    output_of("systemctl daemon-reload");
     MonitorProcess m({});
-    m.bring_up("u", "systemd-unit", {{"Unit", "naming"}});
-    ASSERT_TRUE(eventually(lives));
-    const pid_t pid = main_pid("named");
+    m.bring_up("u", "systemd-unit", {{"Unit", "launcher"}});
+    ASSERT_TRUE(eventually([&] {
+      return read_text(m.state_dir() + "/resources.json").find("/launched.service") != std::string::npos;
+    }));
+    const pid_t pid = main_pid("launched");
     ASSERT_GT(pid, 0);
     kill(pid, SIGKILL);
-    ASSERT_TRUE(eventually([] { return state("named") == "failed"; }));
+    ASSERT_TRUE(eventually([&] { return show("launched", "SubState") == each.second; })) << each.second;
     EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE);
+    EXPECT_TRUE(eventually([] { return show("launched", "LoadState") == "not-found"; })) << each.second;
   }
 }
 

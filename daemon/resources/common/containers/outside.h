@@ -126,7 +126,6 @@ class Outside {
   bool may_answer(const Container& container, const Asked& asked) const;
   void hold_unknown();
   void drop_ended();
-  void remove_transient_services(std::set<std::string> killed);
   static void freeze(const std::string& path, Group& group, bool frozen);
   void freeze_all(bool frozen);
   bool has_processes() const;
@@ -153,7 +152,6 @@ class Outside {
 
   mutable std::mutex mutex_;  // guards what follows; taken after `looking_`
   std::map<std::string, Group> groups_;
-  std::set<std::string> exited_services_;  // transient services that systemd still knows
   // Held as long as it is not known whether they are the resource's: an engine tells only when they run.
   std::map<std::string, std::unique_ptr<Hold>> suspects_;
   std::map<pid_t, uint64_t> processes_;

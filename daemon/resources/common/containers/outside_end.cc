@@ -54,21 +54,22 @@ void signal_all(const std::map<pid_t, uint64_t>& processes, int number) {
     if (runs(pid, start)) ::kill(pid, number);
 }
 
-void keep_transient_services(std::set<std::string>* names) {
-  std::erase_if(*names, [](const std::string& name) {
-    return !name.ends_with(".service") || access(("/run/systemd/transient/" + name).c_str(), F_OK) != 0;
-  });
+bool is_transient_service(const std::string& name) {
+  return name.ends_with(".service") && access(("/run/systemd/transient/" + name).c_str(), F_OK) == 0;
 }
 
-void run_for_transient_services(const char* verb, std::set<std::string> names) {
-  keep_transient_services(&names);
+// A failed transient service keeps its name, so systemd-run could not create it again.
+void remove_transient_services(std::set<std::string> names) {
+  std::erase_if(names, [](const std::string& name) { return !is_transient_service(name); });
   if (names.empty()) return;
-  std::vector<std::string> command = {"systemctl", "--job-mode=ignore-dependencies", verb, "--"};
-  command.insert(command.end(), names.begin(), names.end());
-  // The exit status is useless, because systemctl also fails for a unit that is already gone.
-  if (const auto ran = run_program(command, removal_timeout); !ran)
-    fprintf(stderr, "holdfast-monitor: Cannot run '%s': %s, ignoring\n", join(command, " ").c_str(),
-            ran.error().text().c_str());
+  for (const char* verb : {"stop", "reset-failed"}) {
+    std::vector<std::string> command = {"systemctl", "--job-mode=ignore-dependencies", verb, "--"};
+    command.insert(command.end(), names.begin(), names.end());
+    // The exit status is useless, because systemctl also fails for a unit that is already gone.
+    if (const auto ran = run_program(command, removal_timeout); !ran)
+      fprintf(stderr, "holdfast-monitor: Cannot run '%s': %s, ignoring\n", join(command, " ").c_str(),
+              ran.error().text().c_str());
+  }
 }
 
 }  // namespace
@@ -107,11 +108,10 @@ void Outside::drop_ended() {
   });
   std::erase_if(groups_, [&](const auto& known) {
     if (!container_id(known.first).empty() || ControlGroup::at(known.first).populated()) return false;
+    if (is_transient_service(base_name(known.first))) return false;  // systemd may restart it
     owner_.forget(note_of(known.first).kind, note_of(known.first).key);
-    exited_services_.insert(base_name(known.first));
     return true;
   });
-  keep_transient_services(&exited_services_);
 }
 
 // systemd may start commands in the group of a service, but not in others.
@@ -172,7 +172,8 @@ std::string Outside::kill(Duration limit) {
   {
     // Also of one that has ended by itself: whoever was to remove it may have been killed.
     std::lock_guard lock(mutex_);
-    for (auto& [path, group] : groups_) group.maker_knows = group.end_command.empty();
+    for (auto& [path, group] : groups_)
+      group.maker_knows = group.end_command.empty() && !is_transient_service(base_name(path));
   }
   std::set<std::string> killed_units;
   while (true) {
@@ -196,17 +197,6 @@ std::string Outside::kill(Duration limit) {
     if (uptime_now() >= until) return left.empty() ? "a pending request to a container engine" : left;
     sleep_for(pause);
   }
-}
-
-// A failed transient service keeps its name, so systemd-run could not create it again.
-void Outside::remove_transient_services(std::set<std::string> killed) {
-  run_for_transient_services("stop",
-                             killed);  // Another program may have reused the name of an exited service.
-  {
-    const std::lock_guard lock(mutex_);
-    killed.merge(std::exchange(exited_services_, {}));
-  }
-  run_for_transient_services("reset-failed", std::move(killed));
 }
 
 void Outside::kill_known() {
