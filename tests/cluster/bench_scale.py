@@ -12,7 +12,7 @@ from figures import cpu_time, must, report
 from hfcluster import Cluster, wait_for
 
 FACTOR_MAX = 15
-# The nodes' periodic work can cost as much as one of these queries, so the cheapest run counts.
+# The cost of these short queries varies by half between runs, so the cheapest run counts.
 RUNS = {"status": 3, "status-json": 3}
 PROGRAM = {"Type": "generic-program", "CommandLine": "/bin/true"}
 OFFLINE = {"PersistentState": 0}
