@@ -23,6 +23,13 @@ void write_unit(const std::string& name, const std::string& text) {
   std::ofstream(std::string("/run/units/") + name) << text;
 }
 
+// Creates launcher.service, which calls systemd-run with these arguments and ignores its exit status.
+void write_launcher(const std::string& arguments) {
+  write_unit("launcher.service",
+             "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=-systemd-run -q " + arguments + "\n");
+  output_of("systemctl daemon-reload");
+}
+
 class SystemdUnit : public ::testing::Test {
  protected:
   static void SetUpTestSuite() {
@@ -405,11 +412,7 @@ TEST_F(SystemdUnit, ATransientServiceWithoutProcessesStopsWithItsResource) {
   for (const auto& each :
        {std::pair{"", "failed"}, std::pair{"-p Restart=always -p RestartSec=1h", "auto-restart"},
         std::pair{"--remain-after-exit -p SuccessExitStatus=KILL", "exited"}}) {
-    write_unit("launcher.service",
-               fmt::format("[Service]\nType=oneshot\nRemainAfterExit=yes\n"
-                           "ExecStart=systemd-run -q --unit=launched {} /bin/sleep 1000\n",
-                           each.first));
-    output_of("systemctl daemon-reload");
+    write_launcher(fmt::format("--unit=launched {} /bin/sleep 1000", each.first));
     MonitorProcess m({});
     m.bring_up("u", "systemd-unit", {{"Unit", "launcher"}});
     ASSERT_TRUE(eventually([&] {
@@ -421,6 +424,47 @@ TEST_F(SystemdUnit, ATransientServiceWithoutProcessesStopsWithItsResource) {
     ASSERT_TRUE(eventually([&] { return show("launched", "SubState") == each.second; })) << each.second;
     EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE);
     EXPECT_TRUE(eventually([] { return show("launched", "LoadState") == "not-found"; })) << each.second;
+  }
+}
+
+TEST_F(SystemdUnit, ATransientServiceThatNeverRanStopsWithItsResource) {
+  for (const std::string options : {"", "-p Restart=always -p RestartSec=1h", "--on-active=1h"}) {
+    write_launcher("--unit=unborn -p EnvironmentFile=/missing " + options + " /bin/true");
+    MonitorProcess m({});
+    m.bring_up("u", "systemd-unit", {{"Unit", "launcher"}});
+    ASSERT_EQ(show("unborn", "LoadState"), "loaded") << options;
+    EXPECT_EQ(m.run(Order::OFFLINE, "u").state(), State::OFFLINE);
+    ASSERT_TRUE(eventually([] { return show("unborn", "LoadState") == "not-found"; })) << options;
+  }
+}
+
+TEST_F(SystemdUnit, AnOlderTransientServiceOfTheSameNameIsLeftAlone) {
+  output_of("systemd-run --unit=foreign --on-active=1h /bin/true");
+  write_launcher("--unit=foreign /bin/true");
+  MonitorProcess m({});
+  m.bring_up("u", "systemd-unit", {{"Unit", "launcher"}});
+  EXPECT_EQ(m.run(Order::OFFLINE, "u").state(), State::OFFLINE);
+  EXPECT_EQ(state("foreign.timer"), "active");
+  output_of("systemctl stop foreign.timer");
+}
+
+TEST_F(SystemdUnit, ATransientServiceThatRestartsDuringASuspensionIsFrozen) {
+  for (const auto& each : {std::pair{"late", "--slice=a-b"}, std::pair{"very-late@1", ""}}) {
+    output_of("rm -f /run/ready");
+    write_launcher(
+        fmt::format("--unit={} {} -p EnvironmentFile=/run/ready -p Restart=always -p StartLimitIntervalSec=0 "
+                    "/bin/sh -c 'while sleep 0.2; do echo >>/run/life; done'",
+                    each.first, each.second));
+    MonitorProcess m({.grant = false});
+    m.bring_up_for(Duration::milliseconds(500), "u", "systemd-unit", {{"Unit", "launcher"}});
+    ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
+    output_of("touch /run/ready");
+    ASSERT_TRUE(eventually([&] { return main_pid(each.first) > 0; }));
+    EXPECT_FALSE(lives()) << each.first;
+    m.grant_for(Duration::seconds(60));
+    EXPECT_TRUE(eventually(lives)) << each.first;
+    EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE);
+    ASSERT_FALSE(lives()) << each.first;
   }
 }
 

@@ -123,4 +123,15 @@ bool ControlGroup::remove() const {
   return rmdir(path_.c_str()) == 0 || errno == ENOENT;
 }
 
+std::string group_in_slice(const std::string& slice, const std::string& unit) {
+  std::string path, stem = slice.substr(0, slice.rfind(".slice"));
+  if (stem == "-") stem.clear();  // the root
+  // "a-b.slice" is below "a.slice".
+  for (size_t end = 0; end != std::string::npos && !stem.empty();) {
+    end = stem.find('-', end + 1);
+    path += "/" + stem.substr(0, end) + ".slice";
+  }
+  return path + "/" + unit;
+}
+
 }  // namespace holdfast::units

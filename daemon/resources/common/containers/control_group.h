@@ -47,6 +47,9 @@ class ControlGroup {
   std::string path_;
 };
 
+// Returns systemd's name for the control group of a unit, such as "/system.slice/web.service".
+std::string group_in_slice(const std::string& slice, const std::string& unit);
+
 // Of the directories of two control groups: the same one, or one below it.
 inline bool lies_in(const std::string& group, const std::string& other) {
   return group.starts_with(other) && (group.size() == other.size() || group[other.size()] == '/');

@@ -129,7 +129,7 @@ class Outside {
   static void freeze(const std::string& path, Group& group, bool frozen);
   void freeze_all(bool frozen);
   bool has_processes() const;
-  void kill_known();
+  void kill_known(std::set<std::string>& killed);
   void tell_makers();
   void forget_all();
   void look_for_talkers(Duration age);

@@ -5,6 +5,7 @@
 #include "base/io/read_file.h"
 #include "base/time/clock.h"
 #include "resources/common/containers/outside.h"
+#include "resources/common/containers/transient.h"
 #include "resources/common/containers/who.h"
 #include "resources/sdk/cxx/sdk/cleanup.h"
 
@@ -241,6 +242,10 @@ void Outside::answer_unit(Asked& asked) {
       for (auto& path : group.below()) open.push_back(std::move(path));
     }
   }
+  if (asked.answered > 0) return;
+  // The request stays open, because a drop-in can move the service to another slice.
+  if (const auto group = group_of_transient_service(name, asked.process.start_ticks))
+    add(*group, {.what = name});
 }
 
 }  // namespace holdfast::units

@@ -1,14 +1,13 @@
 // How what runs outside is kept in mind, held and ended.
 #include <signal.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <utility>
 
 #include "base/time/clock.h"
 #include "resources/common/containers/engine_sockets.h"
 #include "resources/common/containers/outside.h"
+#include "resources/common/containers/transient.h"
 #include "resources/common/containers/who.h"
 
 namespace holdfast::units {
@@ -16,7 +15,6 @@ namespace {
 
 constexpr Duration systemd_patience = Duration::milliseconds(4000);
 constexpr Duration engine_stop_timeout = Duration::seconds(20);  // on a machine that has much to end
-constexpr Duration removal_timeout = Duration::seconds(2);
 constexpr Duration unclear_after = Duration::seconds(8);
 constexpr Duration between_looks = Duration::milliseconds(20);
 
@@ -52,24 +50,6 @@ Note note_of(const std::vector<std::string>& command) {
 void signal_all(const std::map<pid_t, uint64_t>& processes, int number) {
   for (const auto& [pid, start] : processes)
     if (runs(pid, start)) ::kill(pid, number);
-}
-
-bool is_transient_service(const std::string& name) {
-  return name.ends_with(".service") && access(("/run/systemd/transient/" + name).c_str(), F_OK) == 0;
-}
-
-// A failed transient service keeps its name, so systemd-run could not create it again.
-void remove_transient_services(std::set<std::string> names) {
-  std::erase_if(names, [](const std::string& name) { return !is_transient_service(name); });
-  if (names.empty()) return;
-  for (const char* verb : {"stop", "reset-failed"}) {
-    std::vector<std::string> command = {"systemctl", "--job-mode=ignore-dependencies", verb, "--"};
-    command.insert(command.end(), names.begin(), names.end());
-    // The exit status is useless, because systemctl also fails for a unit that is already gone.
-    if (const auto ran = run_program(command, removal_timeout); !ran)
-      fprintf(stderr, "holdfast-monitor: Cannot run '%s': %s, ignoring\n", join(command, " ").c_str(),
-              ran.error().text().c_str());
-  }
 }
 
 }  // namespace
@@ -123,7 +103,7 @@ void Outside::freeze(const std::string& path, Group& group, bool frozen) {
     group.hold = std::make_unique<Hold>(path);
   } else {
     group.freezer = std::make_unique<Freezer>(path.substr(ControlGroup::root().size()));
-    (void)group.freezer->freeze();
+    if (!group.freezer->freeze()) group.freezer->freeze_new_processes();  // systemd may start it later
   }
 }
 
@@ -169,13 +149,7 @@ void Outside::thaw() {
 
 std::string Outside::kill(Duration limit) {
   const Instant until = uptime_now() + limit;
-  {
-    // Also of one that has ended by itself: whoever was to remove it may have been killed.
-    std::lock_guard lock(mutex_);
-    for (auto& [path, group] : groups_)
-      group.maker_knows = group.end_command.empty() && !is_transient_service(base_name(path));
-  }
-  std::set<std::string> killed_units;
+  std::set<std::string> killed;
   while (true) {
     // Asked first: what becomes known after that is killed in the next round.
     const bool more = expects();
@@ -184,13 +158,12 @@ std::string Outside::kill(Duration limit) {
     // Without a control group, only another look shows whether a killed process had just forked.
     const bool may_have_forked = owner_.group.empty() && has_processes();
     const Duration pause = pause_after(begun, between_looks);
-    for (auto& unit : units()) killed_units.insert(std::move(unit));
-    kill_known();
+    kill_known(killed);
     tell_makers();
     std::string left = running();
     if (left.empty() && !more) {
       if (may_have_forked) continue;
-      remove_transient_services(std::move(killed_units));
+      remove_transient_services(units());
       forget_all();
       return left;
     }
@@ -199,11 +172,15 @@ std::string Outside::kill(Duration limit) {
   }
 }
 
-void Outside::kill_known() {
+// `killed` collects the groups of all rounds of one kill().
+void Outside::kill_known(std::set<std::string>& killed) {
   std::lock_guard lock(mutex_);
   signal_all(processes_, SIGKILL);
   for (auto& [path, group] : groups_) {
     const ControlGroup known = ControlGroup::at(path);
+    // A container or a transient service must be removed even if its processes have exited.
+    if (killed.insert(path).second)
+      group.maker_knows = group.end_command.empty() && !is_transient_service(base_name(path));
     if (known.populated()) group.maker_knows = false;
     known.kill_all();
     group.freezer.reset();
@@ -223,11 +200,12 @@ void Outside::tell_makers() {
   }
   for (const auto& [path, end_command] : uninformed) {
     bool told = true;
-    if (path.ends_with(".service"))
-      told =
-          run_program({"systemctl", "stop", "--no-block", "--job-mode=ignore-dependencies", base_name(path)},
-                      systemd_patience)
-              .has_value();
+    if (path.ends_with(".service")) {
+      auto command = with_triggers(base_name(path));
+      command.insert(command.begin(),
+                     {"systemctl", "stop", "--no-block", "--job-mode=ignore-dependencies", "--"});
+      told = run_program(command, systemd_patience).has_value();
+    }
     if (!end_command.empty()) told = run_program(until_done(end_command), engine_stop_timeout).has_value();
     std::lock_guard lock(mutex_);
     if (auto it = groups_.find(path); it != groups_.end()) it->second.maker_knows = told;

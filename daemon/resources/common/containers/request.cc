@@ -2,6 +2,7 @@
 #include "base/strings.h"
 
 #include <algorithm>
+#include <cctype>
 #include <iterator>
 #include <map>
 #include <set>
@@ -139,6 +140,18 @@ std::optional<Request> read_virsh(const Words& argv) {
   return out;
 }
 
+// True if the unit or its control group gets another name than `stem` with a suffix.
+bool is_escaped_by_systemd(const std::string& stem) {
+  static const Names reserved = {"blkio",   "cgroup", "cpu",    "cpuacct", "cpuset",
+                                 "devices", "io",     "memory", "pids"};
+  const auto is_plain = [](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+           std::string_view(":-_.@\\").find(c) != std::string_view::npos;
+  };
+  return reserved.contains(stem) || stem.starts_with("cgroup.") || stem.find_first_of("_.") == 0 ||
+         !std::ranges::all_of(stem, is_plain);
+}
+
 std::optional<Request> read_systemd_run(const Words& argv) {
   static const Names flags = {"scope",
                               "user",
@@ -161,6 +174,9 @@ std::optional<Request> read_systemd_run(const Words& argv) {
                               "d",
                               "same-dir",
                               "slice-inherit",
+                              "on-clock-change",
+                              "on-timezone-change",
+                              "ignore-failure",
                               "no-ask-password"};
   const Options options = read_options(argv, 1, flags);
   // In a scope the client itself becomes the program; other machines and users are not this one's.
@@ -169,8 +185,14 @@ std::optional<Request> read_systemd_run(const Words& argv) {
   Request out;
   out.of = Request::Of::unit;
   std::string name = options.has("unit") ? options.value("unit") : options.value("u");
-  if (!name.empty()) out.names = {name.ends_with(".service") ? name : name + ".service"};
-  out.advice = "use 'systemd-run --scope', or --unit=NAME";
+  for (const std::string_view type : {".service", ".timer", ".path", ".socket"})
+    if (name.ends_with(type)) {
+      name.resize(name.size() - type.size());
+      break;
+    }
+  if (!name.empty() && !is_escaped_by_systemd(name)) out.names = {name + ".service"};
+  out.advice = name.empty() ? "use 'systemd-run --scope', or --unit=NAME"
+                            : "use a unit name that systemd does not escape, such as --unit=my-app";
   return out;
 }
 

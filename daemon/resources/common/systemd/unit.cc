@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "base/time/clock.h"
+#include "resources/common/containers/control_group.h"
 #include "resources/common/systemd/bus.h"
 
 namespace holdfast::units {
@@ -157,15 +158,7 @@ Result<std::string> stop_unit(const std::string& name, const KeepWaiting& keep_w
 }
 
 std::string control_group_of(const Unit& unit) {
-  if (!unit.control_group.empty()) return unit.control_group;
-  std::string path, stem = unit.slice.substr(0, unit.slice.rfind(".slice"));
-  if (stem == "-") stem.clear();  // the root
-  // "a-b.slice" lies in "a.slice".
-  for (size_t end = 0; end != std::string::npos && !stem.empty();) {
-    end = stem.find('-', end + 1);
-    path += "/" + stem.substr(0, end) + ".slice";
-  }
-  return path + "/" + unit.name;
+  return unit.control_group.empty() ? group_in_slice(unit.slice, unit.name) : unit.control_group;
 }
 
 }  // namespace holdfast::units

@@ -77,6 +77,10 @@ TEST(Request, OfLibvirtAndSystemd) {
   EXPECT_EQ(asked({"systemd-run", "-q", "--unit=job", "-p", "Nice=5", "sleep", "1"}).names,
             Words{"job.service"});
   EXPECT_TRUE(asked({"systemd-run", "sleep", "--unit=x"}).names.empty());
+  EXPECT_EQ(asked({"systemd-run", "--on-clock-change", "-u", "job.timer", "true"}).names,
+            std::vector<std::string>{"job.service"});
+  for (const char* escaped : {"my app", "../job", "memory", "_job"})
+    EXPECT_TRUE(asked({"systemd-run", "--unit", escaped, "true"}).names.empty()) << escaped;
   EXPECT_FALSE(read_request({"systemd-run", "--scope", "sleep", "1"})) << "the client itself becomes it";
   EXPECT_FALSE(read_request({"systemd-run", "--user", "sleep", "1"}));
 }
