@@ -439,13 +439,45 @@ TEST_F(SystemdUnit, ATransientServiceThatNeverRanStopsWithItsResource) {
 }
 
 TEST_F(SystemdUnit, AnOlderTransientServiceOfTheSameNameIsLeftAlone) {
-  output_of("systemd-run --unit=foreign --on-active=1h /bin/true");
+  output_of(
+      "systemd-run --unit=foreign --on-active=1h /bin/sleep 1000; sleep 0.05");  // more than a clock tick
   write_launcher("--unit=foreign /bin/true");
   MonitorProcess m({});
   m.bring_up("u", "systemd-unit", {{"Unit", "launcher"}});
   EXPECT_EQ(m.run(Order::OFFLINE, "u").state(), State::OFFLINE);
   EXPECT_EQ(state("foreign.timer"), "active");
   output_of("systemctl stop foreign.timer");
+}
+
+TEST_F(SystemdUnit, AnotherProgramCanReuseTheNameOfAStoppedTransientService) {
+  write_launcher("--unit=reused /bin/sleep 1000");
+  MonitorProcess m({});
+  m.bring_up("u", "systemd-unit", {{"Unit", "launcher"}});
+  output_of("systemctl stop reused");
+  ASSERT_TRUE(eventually([] { return show("reused", "LoadState") == "not-found"; }));
+  output_of("systemd-run --unit=reused /bin/sleep 1000");
+  EXPECT_EQ(m.run(Order::OFFLINE, "u").state(), State::OFFLINE);
+  EXPECT_EQ(state("reused"), "active");
+  output_of("systemctl stop reused");
+}
+
+TEST_F(SystemdUnit, TheScopeOfATransientServiceStopsWithItsResource) {
+  write_launcher("--unit=outer /bin/sh -c 'systemd-run --scope --unit=inner sleep 1000; true'");
+  MonitorProcess m({});
+  m.bring_up("u", "systemd-unit", {{"Unit", "launcher"}});
+  ASSERT_TRUE(eventually([] { return state("inner.scope") == "active"; }));
+  EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE);
+  EXPECT_TRUE(eventually([] { return state("inner.scope") != "active"; }));
+}
+
+TEST_F(SystemdUnit, TheWarningOfAnUnnamedTransientServiceOmitsItsArguments) {
+  write_launcher("-E PASSWORD=hunter2 /bin/true");
+  MonitorProcess m({});
+  m.run(Order::OPEN, "u", "systemd-unit", {{"Unit", "launcher"}});
+  const std::string report = m.run(Order::ONLINE, "u", "", {{"Unit", "launcher"}}).SerializeAsString();
+  EXPECT_NE(report.find("systemd-run' are not tracked"), std::string::npos) << report;
+  EXPECT_EQ(report.find("hunter2"), std::string::npos) << report;
+  m.run(Order::OFFLINE, "u");
 }
 
 TEST_F(SystemdUnit, ATransientServiceThatRestartsDuringASuspensionIsFrozen) {

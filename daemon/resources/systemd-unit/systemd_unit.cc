@@ -93,7 +93,7 @@ class SystemdUnit : public sdk::Instance {
     if (!external || !watch) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     external->settle(outside_start, [this] { return !host_.cancelled() && !end_seen(); });
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
-    latch_outside(external->units(), order_patience);
+    latch_outside(external->scopes(), order_patience);
     *event_fd = watch->fd();
     stop_reported_ = false;
     publish_files();
@@ -345,7 +345,7 @@ class SystemdUnit : public sdk::Instance {
   void refresh_workloads_and_files() {
     if (const auto started = outside()) {
       warning_.tell(host_, *started);
-      latch_outside(started->units(), check_patience);
+      latch_outside(started->scopes(), check_patience);
     }
     if (uptime_now() >= files_due_) publish_files();
   }
@@ -402,6 +402,7 @@ class SystemdUnit : public sdk::Instance {
 
   // A shutdown stops the scope of a container by itself, as it would the unit. These and no others wait for
   // the cluster; what systemd does not take now is tried at the next check.
+  // A transient service gets no barrier, which would keep its name in use after it exits.
   void latch_outside(const std::vector<std::string>& wanted, Duration limit) {
     const std::lock_guard lock(latching_);
     std::erase_if(latched_, [&](const std::string& unit) {

@@ -12,6 +12,7 @@
 #include "base/time/clock.h"
 #include "resources/common/containers/new_processes.h"
 #include "resources/common/containers/starting.h"
+#include "resources/common/containers/transient.h"
 #include "resources/common/containers/who.h"
 
 namespace holdfast::units {
@@ -128,8 +129,11 @@ Instant Outside::tend() {
 
 // Of a resource without a control group those who may ask for something: to know all takes long.
 std::vector<pid_t> Outside::members(Duration age, const std::set<pid_t>& executed) const {
-  if (!owner_.group.empty()) return ControlGroup::at(owner_.group).all_members();
-  std::vector<pid_t> out;
+  std::vector<pid_t> out = service_members();
+  if (!owner_.group.empty()) {
+    std::ranges::copy(ControlGroup::at(owner_.group).all_members(), std::back_inserter(out));
+    return out;
+  }
   const std::string mark = owner_.mark();
   if (mark.empty()) return out;
   const ProcessTable table = scan_processes({}, executed.contains(0) ? Duration{} : age);
@@ -173,7 +177,8 @@ void Outside::listen(Duration age) {
     while (!words.empty() && !is_program(words.front(), process->command)) words.erase(words.begin());
     auto request = read_request(words);
     if (!request) continue;
-    asked_.push_back({std::move(*request), std::move(words), program_of(pid), *process, uptime_now()});
+    asked_.push_back({std::move(*request), std::move(words), program_of(pid), *process, uptime_now(),
+                      earliest_creation(process->start_ticks)});
     note(asked_.back());
   }
   heard_ = std::move(heard);
@@ -267,7 +272,7 @@ void Outside::follow(const ProcessTable& table) {
       if (process->session != getsid(0)) sessions_.insert(process->session);
       if (!marked.contains(pid)) add(*process);
     }
-    if (is_home || is_companion(group)) continue;
+    if (is_home || is_companion(group) || is_in_service(group)) continue;
     if (!marked.contains(pid) && is_login_of_a_person(group)) continue;
     const std::string whole = is_session(group) ? "" : enclosing(group);
     if (whole.find("/machine-") != std::string::npos) continue;  // libvirt lets its machines outlive itself

@@ -54,8 +54,8 @@ class Outside {
   std::string running() const;
   // True for a process that only this object can identify as the resource's.
   bool tracks(pid_t pid) const;
-  // What of it are units of systemd, such as the scopes of containers.
-  std::vector<std::string> units() const;
+  // Returns the tracked scope units, such as those of containers.
+  std::vector<std::string> scopes() const;
   void freeze();
   void thaw();
   // To be called when nobody of the resource's own group is left who could ask for more, and after a last
@@ -72,9 +72,14 @@ class Outside {
     std::string what;
     std::vector<std::string> end_command;  // of a container
     std::string warning;
+    bool is_transient_service = false;
     bool maker_knows = true;           // systemd or the engine, that it has ended
     std::unique_ptr<Freezer> freezer;  // of a service, while it is held
     std::unique_ptr<Hold> hold;        // of anything else
+  };
+  struct Service {  // see transient.h
+    ino_t identity = 0;
+    std::string group;
   };
   struct Asked {
     Request request;
@@ -82,12 +87,13 @@ class Outside {
     std::string client;  // its program
     ProcessInfo process;
     Instant since;
-    Instant ended = {};    // its process; never: it still runs
-    size_t answered = 0;   // how much of it is known
-    bool unclear = false;  // for good: several fit
-    bool unknown = false;  // of some that were started since the engine has not told yet what they are
-    bool missed = false;   // none of them fits
-    bool noted = false;    // for the sweep
+    Duration earliest_creation;  // computed at once, because the wall clock may be set
+    Instant ended = {};          // its process; never: it still runs
+    size_t answered = 0;         // how much of it is known
+    bool unclear = false;        // for good: several fit
+    bool unknown = false;        // of some that were started since the engine has not told yet what they are
+    bool missed = false;         // none of them fits
+    bool noted = false;          // for the sweep
   };
 
   Outside(Owner owner, std::vector<Asked> asked);
@@ -114,6 +120,10 @@ class Outside {
   bool ask_engine();
   void answer_machine(Asked& asked, const ProcessTable& table);
   void answer_unit(Asked& asked);
+  void follow_services();
+  static bool exists(const std::string& name, const Service& service);
+  std::vector<pid_t> service_members() const;
+  bool is_in_service(const std::string& group) const;
   static bool is_open(const Asked& asked);
   static bool waits(const Asked& asked);
   bool expects();  // something may still come of what was asked for
@@ -131,6 +141,7 @@ class Outside {
   bool has_processes() const;
   void kill_known(std::set<std::string>& killed);
   void tell_makers();
+  void remove_services();
   void forget_all();
   void look_for_talkers(Duration age);
   void say_unclear();
@@ -145,6 +156,7 @@ class Outside {
   Instant listened_;
   std::map<pid_t, Instant> heard_;  // members of its group, and when each was heard of first
   std::vector<Asked> asked_;
+  std::map<std::string, Service> services_;     // by name
   std::map<std::string, std::string> talkers_;  // programs that have an engine do something, and which
   // What an engine (its client) told of a container; nothing: it is not one of its.
   std::map<std::pair<std::string, std::string>, std::optional<Container>> told_;

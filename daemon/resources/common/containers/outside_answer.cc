@@ -96,6 +96,7 @@ Result<std::unique_ptr<Outside>> Outside::of_request(const std::string& note) {
   if (auto request = read_request(asked.command_line)) {
     asked.request = std::move(*request);
     asked.since = uptime_now();
+    asked.earliest_creation = earliest_creation(asked.process.start_ticks);
     all.push_back(std::move(asked));
   }
   const auto nothing = [](auto&&...) {};
@@ -119,6 +120,7 @@ void Outside::answer(const ProcessTable& table) {
     if (asked.request.of == Request::Of::machine) answer_machine(asked, table);
     if (asked.request.of == Request::Of::unit) answer_unit(asked);
   }
+  follow_services();
   for (auto& asked : asked_)
     if (!is_open(asked)) drop_note(asked);
   hold_unknown();
@@ -222,30 +224,6 @@ void Outside::answer_machine(Asked& asked, const ProcessTable& table) {
     add(group, {.what = "machine " + name});
     asked.answered = 1;
   }
-}
-
-void Outside::answer_unit(Asked& asked) {
-  if (asked.request.names.empty()) {
-    asked.unclear = true;
-    return;
-  }
-  const std::string& name = asked.request.names.front();
-  std::vector<std::string> open = {ControlGroup::root()};
-  while (!open.empty()) {
-    const ControlGroup group = ControlGroup::at(open.back());
-    open.pop_back();
-    if (group.path().ends_with("/" + name)) {
-      if (group.first_start() < asked.process.start_ticks) continue;
-      add(group.path(), {.what = name});
-      asked.answered = 1;
-    } else if (!group.path().ends_with(".service") && !group.path().ends_with(".scope")) {
-      for (auto& path : group.below()) open.push_back(std::move(path));
-    }
-  }
-  if (asked.answered > 0) return;
-  // The request stays open, because a drop-in can move the service to another slice.
-  if (const auto group = group_of_transient_service(name, asked.process.start_ticks))
-    add(*group, {.what = name});
 }
 
 }  // namespace holdfast::units

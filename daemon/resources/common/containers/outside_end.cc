@@ -23,6 +23,12 @@ std::string abbreviated(const std::vector<std::string>& words) {
   return out.size() > 100 ? out.substr(0, 97) + "..." : out;
 }
 
+// Returns the program and its subcommand. Later words may be secrets.
+std::string without_values(const std::vector<std::string>& words) {
+  const bool has_subcommand = words.size() > 1 && !words[1].starts_with('-');
+  return has_subcommand ? words[0] + " " + words[1] : words[0];
+}
+
 // What systemd made it ends, too.
 struct Note {
   std::string kind, key, detail;
@@ -66,6 +72,7 @@ void Outside::add(const std::string& group, Group found) {
     owner_.record(note.kind, note.key, note.detail);
   }
   if (!fresh) return;
+  known.is_transient_service = found.is_transient_service;
   const Note note = note_of(group);
   owner_.record(note.kind, note.key, note.detail);
   if (frozen_) freeze(group, known, true);
@@ -86,12 +93,18 @@ void Outside::drop_ended() {
     owner_.forget("process", key_of(process.first, process.second));
     return true;
   });
-  std::erase_if(groups_, [&](const auto& known) {
-    if (!container_id(known.first).empty() || ControlGroup::at(known.first).populated()) return false;
-    if (is_transient_service(base_name(known.first))) return false;  // systemd may restart it
-    owner_.forget(note_of(known.first).kind, note_of(known.first).key);
-    return true;
-  });
+  for (auto it = groups_.begin(); it != groups_.end();) {
+    auto& [path, group] = *it;
+    // systemd may restart an empty service. After its removal, another service may have its control group.
+    if (group.is_transient_service ? services_.contains(base_name(path))
+                                   : !container_id(path).empty() || ControlGroup::at(path).populated()) {
+      ++it;
+      continue;
+    }
+    if (group.is_transient_service) freeze(path, group, false);
+    owner_.forget(note_of(path).kind, note_of(path).key);
+    it = groups_.erase(it);
+  }
 }
 
 // systemd may start commands in the group of a service, but not in others.
@@ -163,7 +176,7 @@ std::string Outside::kill(Duration limit) {
     std::string left = running();
     if (left.empty() && !more) {
       if (may_have_forked) continue;
-      remove_transient_services(units());
+      remove_services();
       forget_all();
       return left;
     }
@@ -180,7 +193,7 @@ void Outside::kill_known(std::set<std::string>& killed) {
     const ControlGroup known = ControlGroup::at(path);
     // A container or a transient service must be removed even if its processes have exited.
     if (killed.insert(path).second)
-      group.maker_knows = group.end_command.empty() && !is_transient_service(base_name(path));
+      group.maker_knows = group.end_command.empty() && !group.is_transient_service;
     if (known.populated()) group.maker_knows = false;
     known.kill_all();
     group.freezer.reset();
@@ -232,12 +245,22 @@ bool Outside::has_processes() const {
   return !processes_.empty();
 }
 
-std::vector<std::string> Outside::units() const {
+std::vector<std::string> Outside::scopes() const {
   std::lock_guard lock(mutex_);
   std::vector<std::string> out;
   for (const auto& [path, group] : groups_)
-    if (path.ends_with(".scope") || path.ends_with(".service")) out.push_back(base_name(path));
+    if (path.ends_with(".scope")) out.push_back(base_name(path));
   return out;
+}
+
+void Outside::remove_services() {
+  std::vector<std::string> names;
+  {
+    const std::lock_guard lock(looking_);
+    for (const auto& [name, service] : std::exchange(services_, {}))
+      if (exists(name, service)) names.push_back(name);
+  }
+  remove_transient_services(names);
 }
 
 void Outside::forget_all() {
@@ -275,7 +298,7 @@ void Outside::say_unclear() {
               "{}To let Holdfast suspend and stop them, {}.",
               fmt::format(
                   "Workloads started by '{}' are not tracked, and keep running if this node is isolated. ",
-                  abbreviated(asked.command_line)),
+                  without_values(asked.command_line)),
               asked.request.advice));
   for (const auto& [program, engine] : talkers_)
     append_item(

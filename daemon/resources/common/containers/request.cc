@@ -184,6 +184,11 @@ std::optional<Request> read_systemd_run(const Words& argv) {
     if (options.has(other)) return std::nullopt;
   Request out;
   out.of = Request::Of::unit;
+  if (options.end >= argv.size() &&
+      (options.has("unit") || options.has("u"))) {  // a trigger for an installed service
+    out.advice = "give systemd-run a command, or create a systemd-unit resource for the timer";
+    return out;
+  }
   std::string name = options.has("unit") ? options.value("unit") : options.value("u");
   for (const std::string_view type : {".service", ".timer", ".path", ".socket"})
     if (name.ends_with(type)) {

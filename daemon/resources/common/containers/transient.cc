@@ -24,15 +24,6 @@ bool is_transient(const std::string& name) {
   return access(unit_file(name).c_str(), F_OK) == 0;
 }
 
-bool was_written_since(const std::string& path, uint64_t ticks) {
-  struct stat file {};
-  if (stat(path.c_str(), &file) != 0) return false;
-  const Duration boot = read_clock(CLOCK_REALTIME) - read_clock(CLOCK_BOOTTIME);
-  const Duration written = Duration::seconds(file.st_mtim.tv_sec) + Duration{file.st_mtim.tv_nsec} - boot;
-  const Duration tick = Duration::seconds(1) / sysconf(_SC_CLK_TCK);
-  return written + tick >= tick * static_cast<int64_t>(ticks);  // A file's time can be one tick behind.
-}
-
 // The instances of a template have their own slice.
 std::string default_slice(const std::string& name) {
   const size_t at = name.find('@');
@@ -40,20 +31,43 @@ std::string default_slice(const std::string& name) {
   return "system-" + join(split(name.substr(0, at), '-'), "\\x2d") + ".slice";
 }
 
-}  // namespace
-
-bool is_transient_service(const std::string& name) {
-  return name.ends_with(".service") && is_transient(name);
+std::optional<std::string> search_slices(const std::string& name) {
+  std::vector<std::string> slices = {ControlGroup::root()};
+  while (!slices.empty()) {
+    const ControlGroup slice = ControlGroup::at(slices.back());
+    slices.pop_back();
+    for (const auto& path : slice.below()) {
+      if (path.ends_with("/" + name)) return path;
+      if (path.ends_with(".slice")) slices.push_back(path);
+    }
+  }
+  return std::nullopt;
 }
 
-std::optional<std::string> group_of_transient_service(const std::string& name, uint64_t since_ticks) {
-  const auto lines = read_lines(unit_file(name));  // empty until systemd has loaded the unit
-  if (lines.empty() || ControlGroup::root().empty() || !was_written_since(unit_file(name), since_ticks))
-    return std::nullopt;
+}  // namespace
+
+std::optional<TransientService> find_transient_service(const std::string& name) {
+  struct stat file {};
+  // The file is empty until systemd has loaded the unit.
+  if (stat(unit_file(name).c_str(), &file) != 0 || file.st_size == 0) return std::nullopt;
+  return TransientService{file.st_ino,
+                          Duration::seconds(file.st_mtim.tv_sec) + Duration{file.st_mtim.tv_nsec}};
+}
+
+Duration earliest_creation(uint64_t start_ticks) {
+  const Duration now = read_clock(CLOCK_REALTIME_COARSE);  // the clock of file times
+  const Duration boot = now - read_clock(CLOCK_BOOTTIME);
+  const Duration tick = Duration::seconds(1) / sysconf(_SC_CLK_TCK);
+  return boot + tick * (static_cast<int64_t>(start_ticks) - 1);  // A file's time can be one tick behind.
+}
+
+std::string group_of_transient_service(const std::string& name) {
   std::string slice = default_slice(name);
-  for (const auto& line : lines)
+  for (const auto& line : read_lines(unit_file(name)))
     if (line.starts_with("Slice=")) slice = line.substr(line.find('=') + 1);
-  return ControlGroup::root() + group_in_slice(slice, name);
+  const std::string predicted = ControlGroup::root() + group_in_slice(slice, name);
+  // A drop-in can override the slice.
+  return ControlGroup::at(predicted).exists() ? predicted : search_slices(name).value_or(predicted);
 }
 
 std::vector<std::string> with_triggers(const std::string& service) {
@@ -65,11 +79,11 @@ std::vector<std::string> with_triggers(const std::string& service) {
   return out;
 }
 
-void remove_transient_services(const std::vector<std::string>& units) {
+void remove_transient_services(const std::vector<std::string>& services) {
   std::vector<std::string> names;
-  for (const auto& unit : units)
-    if (is_transient_service(unit))
-      for (const auto& name : with_triggers(unit)) names.push_back(name);
+  for (const auto& service : services)
+    if (is_transient(service))
+      for (const auto& name : with_triggers(service)) names.push_back(name);
   if (names.empty()) return;
   for (const char* verb : {"stop", "reset-failed"}) {
     std::vector<std::string> command = {"systemctl", "--job-mode=ignore-dependencies", verb, "--"};

@@ -2,23 +2,35 @@
 // have failed, or wait for a restart or a timer. The queries read only files, so they work while systemd hangs.
 #pragma once
 
+#include <sys/types.h>
+
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "base/time/time.h"
+
 namespace holdfast::units {
 
-bool is_transient_service(const std::string& name);
+struct TransientService {
+  ino_t identity = 0;  // differs from that of an earlier service with the same name
+  Duration created;    // on CLOCK_REALTIME
+};
 
-// Returns the directory of the control group that the service gets when it runs. Returns nothing unless the
-// service was created after `since_ticks`, which is the start time of a process.
-std::optional<std::string> group_of_transient_service(const std::string& name, uint64_t since_ticks);
+// Returns nothing if the service does not exist, or is not transient.
+std::optional<TransientService> find_transient_service(const std::string& name);
+
+// Returns the earliest `created` of a service that a process with this start time has requested.
+Duration earliest_creation(uint64_t start_ticks);
+
+// Returns the directory of the service's control group. Without processes, the result is a prediction.
+std::string group_of_transient_service(const std::string& name);
 
 // Returns the transient timer, path and socket units that start the service, followed by the service.
 std::vector<std::string> with_triggers(const std::string& service);
 
-// Frees the names of the transient services among `units`, so that systemd-run can create them again.
-void remove_transient_services(const std::vector<std::string>& units);
+// Frees the names of these services, so that systemd-run can create them again.
+void remove_transient_services(const std::vector<std::string>& services);
 
 }  // namespace holdfast::units
