@@ -47,6 +47,21 @@ def test_systemd_is_reloaded_under_it(cluster):
     assert owner.check(states) == before
 
 
+def test_short_calls_of_systemd_run_are_tracked(cluster):
+    """Only a whole machine has the kernel's process events. In a namespace, the monitor polls."""
+    owner, _ = cluster.owner_and_other("web")
+    owner.put("/run/launch", "for i in $(seq 20); do systemd-run --quiet --unit=launched$i sleep infinity; done; touch /run/launched; exec sleep infinity")
+    owner.check(f"holdfast group create launch && holdfast group move launch {owner.name} && "
+                "holdfast resource create launch --group launch --type generic-program 'CommandLine=/bin/sh /run/launch' && "
+                "holdfast --wait 60 group online launch", timeout=120)
+    owner.wait("all services are started", "test -e /run/launched", 120)
+    services = "systemctl list-units --all --no-legend 'launched*'"
+    assert len(owner.check(services).splitlines()) == 20
+    owner.check("holdfast --wait 90 group offline launch", timeout=120)
+    assert owner.check(services) == ""
+    owner.check("holdfast group delete --yes --force launch", timeout=60)
+
+
 def test_what_killed_monitors_ran_ends_before_others_start_it(cluster, figures):
     """Out of memory, or somebody's kill -9: the service starts again after two seconds only."""
     owner, _ = cluster.owner_and_other("web")

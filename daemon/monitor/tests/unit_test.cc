@@ -25,8 +25,12 @@ void write_unit(const std::string& name, const std::string& text) {
 
 // Creates launcher.service, which calls systemd-run with these arguments and ignores its exit status.
 void write_launcher(const std::string& arguments) {
-  write_unit("launcher.service",
-             "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=-systemd-run -q " + arguments + "\n");
+  // In this namespace the monitor polls, and could miss a short call. The lab tests calls without this delay.
+  std::ofstream("/run/systemd-run") << "#!/bin/sh\nsleep 0.1\nexec systemd-run \"$@\"\n";
+  output_of("chmod +x /run/systemd-run");
+  write_unit(
+      "launcher.service",
+      "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=-/run/systemd-run -q " + arguments + "\n");
   output_of("systemctl daemon-reload");
 }
 
@@ -468,6 +472,34 @@ TEST_F(SystemdUnit, TheScopeOfATransientServiceStopsWithItsResource) {
   ASSERT_TRUE(eventually([] { return state("inner.scope") == "active"; }));
   EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE);
   EXPECT_TRUE(eventually([] { return state("inner.scope") != "active"; }));
+}
+
+TEST_F(SystemdUnit, ATransientServiceIsSuspendedInAnUnexpectedControlGroup) {
+  for (const std::string start : {"--unit=memory /bin/sh -c '",
+                                  "--unit=moving /bin/sh -c 'mkdir -p /sys/fs/cgroup/moved; echo 0 "
+                                  ">/sys/fs/cgroup/moved/cgroup.procs; "}) {
+    write_launcher(start + "while sleep 0.01; do echo >>/run/life; done'");
+    MonitorProcess m({.grant = false});
+    m.bring_up_for(Duration::milliseconds(2500), "u", "systemd-unit", {{"Unit", "launcher"}});
+    EXPECT_TRUE(eventually(lives)) << start;
+    ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
+    EXPECT_FALSE(lives()) << start;
+    EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE);
+    ASSERT_FALSE(lives()) << start;
+  }
+}
+
+TEST_F(SystemdUnit, TheStopFailsIfSystemdRefusesToStopATransientService) {
+  write_launcher(
+      "--unit=refusing -p RefuseManualStop=yes -p PartOf=simple.service -p Restart=always -p RestartSec=1h "
+      "/bin/sleep 1000");
+  MonitorProcess m({});
+  m.bring_up("u", "systemd-unit", {{"Unit", "launcher"}});
+  const auto stop = m.run(Order::TERMINATE, "u");
+  EXPECT_NE(stop.message().find("refusing.service"), std::string::npos) << stop.message();
+  EXPECT_NE(stop.state(), State::OFFLINE);
+  output_of("systemctl start simple; systemctl stop simple");
+  EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE);
 }
 
 TEST_F(SystemdUnit, TheWarningOfAnUnnamedTransientServiceOmitsItsArguments) {

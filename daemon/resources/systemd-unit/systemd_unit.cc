@@ -12,6 +12,7 @@
 #include "resources/common/containers/control_group.h"
 #include "resources/common/containers/freezer.h"
 #include "resources/common/containers/outside.h"
+#include "resources/common/containers/who.h"
 #include "resources/common/process/outside_warning.h"
 #include "resources/common/systemd/bus.h"
 #include "resources/common/systemd/end.h"

@@ -200,6 +200,7 @@ void Outside::look(Duration age) {
     if (process == nullptr) return !runs(known.first, known.second);  // it may have begun meanwhile
     return process->start_ticks != known.second;
   });
+  answer_units();
   follow(table);
   answer(table);
   drop_ended();
@@ -254,6 +255,9 @@ void Outside::follow(const ProcessTable& table) {
   std::set<pid_t> ours, marked;
   for (const auto& [pid, start] : seen_) ours.insert(pid);
   for (const SeenProcess* process : table.marked(mark_)) marked.insert(process->pid);
+  for (const auto& [name, service] : services_)
+    if (const std::string mark = invocation_of(name); !mark.empty() && exists(name, service))
+      for (const SeenProcess* process : table.marked(mark)) marked.insert(process->pid);
   ours.insert(marked.begin(), marked.end());
   if (lacks_group())
     for (const pid_t pid : unmarked_roots(table)) ours.insert(pid);

@@ -120,7 +120,7 @@ class Outside {
   bool ask_engine();
   void answer_machine(Asked& asked, const ProcessTable& table);
   void answer_unit(Asked& asked);
-  void follow_services();
+  void answer_units();
   static bool exists(const std::string& name, const Service& service);
   std::vector<pid_t> service_members() const;
   bool is_in_service(const std::string& group) const;

@@ -118,9 +118,7 @@ void Outside::answer(const ProcessTable& table) {
   for (auto& asked : asked_) {
     if (!is_open(asked)) continue;
     if (asked.request.of == Request::Of::machine) answer_machine(asked, table);
-    if (asked.request.of == Request::Of::unit) answer_unit(asked);
   }
-  follow_services();
   for (auto& asked : asked_)
     if (!is_open(asked)) drop_note(asked);
   hold_unknown();

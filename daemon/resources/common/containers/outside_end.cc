@@ -34,7 +34,7 @@ struct Note {
   std::string kind, key, detail;
 };
 Note note_of(const std::string& group) {
-  const std::string name = base_name(group);
+  const std::string name = unit_of(group);
   if (name.ends_with(".scope") || name.ends_with(".service"))
     return {"unit", name, group.substr(ControlGroup::root().size())};
   return {"cgroup", group, ""};
@@ -64,7 +64,7 @@ void Outside::add(const std::string& group, Group found) {
   std::lock_guard lock(mutex_);
   auto [it, fresh] = groups_.try_emplace(group);
   Group& known = it->second;
-  if (!found.what.empty() || fresh) known.what = found.what.empty() ? base_name(group) : found.what;
+  if (!found.what.empty() || fresh) known.what = found.what.empty() ? unit_of(group) : found.what;
   if (!found.warning.empty()) known.warning = found.warning;
   if (known.end_command.empty() && !found.end_command.empty()) {
     known.end_command = found.end_command;
@@ -96,7 +96,7 @@ void Outside::drop_ended() {
   for (auto it = groups_.begin(); it != groups_.end();) {
     auto& [path, group] = *it;
     // systemd may restart an empty service. After its removal, another service may have its control group.
-    if (group.is_transient_service ? services_.contains(base_name(path))
+    if (group.is_transient_service ? services_.contains(unit_of(path))
                                    : !container_id(path).empty() || ControlGroup::at(path).populated()) {
       ++it;
       continue;
@@ -196,6 +196,7 @@ void Outside::kill_known(std::set<std::string>& killed) {
       group.maker_knows = group.end_command.empty() && !group.is_transient_service;
     if (known.populated()) group.maker_knows = false;
     known.kill_all();
+    if (group.freezer && !group.maker_knows) continue;  // systemd may restart the service until it is stopped
     group.freezer.reset();
     group.hold.reset();
     (void)known.freeze(false);  // only now: what is held must not run again on its way out
@@ -214,14 +215,18 @@ void Outside::tell_makers() {
   for (const auto& [path, end_command] : uninformed) {
     bool told = true;
     if (path.ends_with(".service")) {
-      auto command = with_triggers(base_name(path));
+      auto command = with_triggers(unit_of(path));
       command.insert(command.begin(),
                      {"systemctl", "stop", "--no-block", "--job-mode=ignore-dependencies", "--"});
-      told = run_program(command, systemd_patience).has_value();
+      const auto ran = run_program(command, systemd_patience);
+      told = ran && (ran->exit_code == 0 || !find_transient_service(unit_of(path)));
     }
     if (!end_command.empty()) told = run_program(until_done(end_command), engine_stop_timeout).has_value();
     std::lock_guard lock(mutex_);
-    if (auto it = groups_.find(path); it != groups_.end()) it->second.maker_knows = told;
+    if (auto it = groups_.find(path); it != groups_.end()) {
+      it->second.maker_knows = told;
+      if (told) it->second.freezer.reset();
+    }
   }
 }
 
@@ -249,7 +254,7 @@ std::vector<std::string> Outside::scopes() const {
   std::lock_guard lock(mutex_);
   std::vector<std::string> out;
   for (const auto& [path, group] : groups_)
-    if (path.ends_with(".scope")) out.push_back(base_name(path));
+    if (path.ends_with(".scope")) out.push_back(unit_of(path));
   return out;
 }
 

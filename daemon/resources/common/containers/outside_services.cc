@@ -18,7 +18,9 @@ void Outside::answer_unit(Asked& asked) {
   asked.answered = 1;
 }
 
-void Outside::follow_services() {
+void Outside::answer_units() {
+  for (auto& asked : asked_)
+    if (asked.request.of == Request::Of::unit && is_open(asked)) answer_unit(asked);
   std::erase_if(services_, [](const auto& known) { return !exists(known.first, known.second); });
   for (auto& [name, service] : services_) {
     service.group = group_of_transient_service(name);

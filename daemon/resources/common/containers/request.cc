@@ -140,16 +140,9 @@ std::optional<Request> read_virsh(const Words& argv) {
   return out;
 }
 
-// True if the unit or its control group gets another name than `stem` with a suffix.
-bool is_escaped_by_systemd(const std::string& stem) {
-  static const Names reserved = {"blkio",   "cgroup", "cpu",    "cpuacct", "cpuset",
-                                 "devices", "io",     "memory", "pids"};
-  const auto is_plain = [](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-           std::string_view(":-_.@\\").find(c) != std::string_view::npos;
-  };
-  return reserved.contains(stem) || stem.starts_with("cgroup.") || stem.find_first_of("_.") == 0 ||
-         !std::ranges::all_of(stem, is_plain);
+bool is_valid_in_unit_name(char c) {
+  return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+         std::string_view(":-_.@\\").find(c) != std::string_view::npos;
 }
 
 std::optional<Request> read_systemd_run(const Words& argv) {
@@ -195,7 +188,7 @@ std::optional<Request> read_systemd_run(const Words& argv) {
       name.resize(name.size() - type.size());
       break;
     }
-  if (!name.empty() && !is_escaped_by_systemd(name)) out.names = {name + ".service"};
+  if (!name.empty() && std::ranges::all_of(name, is_valid_in_unit_name)) out.names = {name + ".service"};
   out.advice = name.empty() ? "use 'systemd-run --scope', or --unit=NAME"
                             : "use a unit name that systemd does not escape, such as --unit=my-app";
   return out;

@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "base/time/clock.h"
 #include "resources/common/containers/control_group.h"
+#include "resources/common/containers/who.h"
 
 namespace holdfast::units {
 namespace {
@@ -37,7 +38,7 @@ std::optional<std::string> search_slices(const std::string& name) {
     const ControlGroup slice = ControlGroup::at(slices.back());
     slices.pop_back();
     for (const auto& path : slice.below()) {
-      if (path.ends_with("/" + name)) return path;
+      if (unit_of(path) == name) return path;
       if (path.ends_with(".slice")) slices.push_back(path);
     }
   }
@@ -65,8 +66,9 @@ std::string group_of_transient_service(const std::string& name) {
   std::string slice = default_slice(name);
   for (const auto& line : read_lines(unit_file(name)))
     if (line.starts_with("Slice=")) slice = line.substr(line.find('=') + 1);
-  const std::string predicted = ControlGroup::root() + group_in_slice(slice, name);
-  // A drop-in can override the slice.
+  const std::string predicted =
+      ControlGroup::root() + group_in_slice(slice, name.starts_with('_') ? "_" + name : name);
+  // A drop-in can override the slice, and systemd prefixes some names.
   return ControlGroup::at(predicted).exists() ? predicted : search_slices(name).value_or(predicted);
 }
 

@@ -39,4 +39,15 @@ std::string enclosing(const std::string& group) {
   return out;
 }
 
+std::string invocation_of(const std::string& name) {
+  std::error_code error;
+  const auto id = std::filesystem::read_symlink("/run/systemd/units/invocation:" + name, error);
+  return error ? "" : "INVOCATION_ID=" + id.string();
+}
+
+std::string unit_of(const std::string& group) {
+  const std::string name = base_name(group);
+  return name.starts_with('_') ? name.substr(1) : name;
+}
+
 }  // namespace holdfast::units

@@ -19,5 +19,9 @@ std::string group_of(pid_t pid);
 // The scope or container that the group is part of. systemd makes one for a program, a container or a machine
 // with all that they start, and for each login.
 std::string enclosing(const std::string& group);
+// Returns the environment entry of all processes of the unit's current run, or "" before its start.
+std::string invocation_of(const std::string& name);
+// Returns the unit of a control group. systemd adds "_" to a name that could clash with a file of the kernel.
+std::string unit_of(const std::string& group);
 
 }  // namespace holdfast::units

@@ -1,6 +1,5 @@
 #include "resources/common/systemd/unit.h"
 
-#include <filesystem>
 #include <string_view>
 
 #include "base/time/clock.h"
@@ -137,12 +136,6 @@ Result<Unit> read_state(const std::string& name, Duration limit) {
       if (job != all["Id"].text) all["TriggeredBy"].list.push_back(job);
   }
   return unit_from(name, std::move(all));
-}
-
-std::string invocation_of(const std::string& name) {
-  std::error_code error;
-  const auto id = std::filesystem::read_symlink("/run/systemd/units/invocation:" + name, error);
-  return error ? "" : "INVOCATION_ID=" + id.string();
 }
 
 Status reset_failed(const std::string& name, Duration limit) {

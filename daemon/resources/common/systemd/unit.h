@@ -49,8 +49,6 @@ Result<Unit> read_unit(const std::string& name, Duration limit);
 Result<Unit> read_state(const std::string& name, Duration limit);
 // What a Watch saw of its end.
 Unit unit_from(const std::string& name, Properties properties);
-// The environment entry that all processes of its present life have; empty when it has not been started.
-std::string invocation_of(const std::string& name);
 Status reset_failed(const std::string& name, Duration limit);
 
 // Starts or stops a unit and waits until systemd is done with it: "done", which does not say that a started

@@ -80,7 +80,7 @@ TEST(Request, OfLibvirtAndSystemd) {
   EXPECT_EQ(asked({"systemd-run", "--on-clock-change", "-u", "job.timer", "true"}).names,
             std::vector<std::string>{"job.service"});
   EXPECT_TRUE(asked({"systemd-run", "--unit=installed", "--on-active=5"}).names.empty());
-  for (const char* escaped : {"my app", "../job", "memory", "_job"})
+  for (const char* escaped : {"my app", "../job"})
     EXPECT_TRUE(asked({"systemd-run", "--unit", escaped, "true"}).names.empty()) << escaped;
   EXPECT_FALSE(read_request({"systemd-run", "--scope", "sleep", "1"})) << "the client itself becomes it";
   EXPECT_FALSE(read_request({"systemd-run", "--user", "sleep", "1"}));
