@@ -532,6 +532,20 @@ TEST_F(SystemdUnit, ATransientServiceThatRestartsDuringASuspensionIsFrozen) {
   }
 }
 
+TEST_F(SystemdUnit, TheCleanupFreesTheNameOfAFailedTransientTrigger) {
+  write_launcher("--unit=looping --path-property=PathExists=/run /bin/true");
+  ScratchDir state_dir;
+  {
+    MonitorProcess m({.state_dir = state_dir.path()});
+    m.bring_up("u", "systemd-unit", {{"Unit", "launcher"}});
+    ASSERT_TRUE(eventually([] { return state("looping.path") == "failed"; }));
+    m.signal(SIGKILL);
+    m.wait_exit();
+  }
+  EXPECT_EQ(run_sweep(state_dir.path()), 0);
+  EXPECT_TRUE(eventually([] { return show("looping.path", "LoadState") == "not-found"; }));
+}
+
 TEST_F(SystemdUnit, TheSweepEndsWhatRanOutsideOfItsGroup) {
   for (auto [unit, note] : {std::pair{"scoped", "apart.scope"}, std::pair{"delegating", "apart.service"},
                             std::pair{"fleeing", "INVOCATION_ID"}, std::pair{"virtual", "vm1"}}) {

@@ -97,10 +97,10 @@ class GenericProgram : public sdk::Instance {
     {
       std::lock_guard lock(mutex_);
       leader = tree_.leader;
-      if (tree_.control_group.path().empty()) outside = outside_;
+      outside = outside_;
     }
     if (leader == 0) return sdk::Ended{};
-    if (outside) outside->look();  // Workers are identified by their parent, which is about to exit.
+    if (outside) outside->prepare_stop();
     kill(-leader, stop_signal_);
     Instant until = uptime_now() + stop_timeout_, next_progress = uptime_now() + progress_every;
     bool in_time = false;

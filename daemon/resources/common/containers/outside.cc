@@ -189,6 +189,12 @@ void Outside::look() {
   look(Duration{});
 }
 
+void Outside::prepare_stop() {
+  if (owner_.group.empty()) return look();
+  const std::lock_guard lock(looking_);
+  listen();  // The control group keeps the children, so a scan of all processes is unnecessary.
+}
+
 void Outside::look(Duration age) {
   std::lock_guard lock(looking_);
   listen(age);

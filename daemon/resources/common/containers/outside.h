@@ -48,6 +48,8 @@ class Outside {
 
   // Looks thoroughly, now.
   void look();
+  // Records the facts that vanish when the resource's processes exit: their requests and their children.
+  void prepare_stop();
   // Waits until it is known what came of all that was asked for, or so long.
   void settle(Duration limit, const KeepWaiting& keep_waiting);
   // For people; empty: nothing runs.

@@ -30,6 +30,8 @@ bool triggers_ended(const Unit& unit, Duration time_limit) {
   for (const auto& name : unit.triggered_by) {
     auto trigger = read_state(name, time_limit);
     if (trigger) stop_now(*trigger, time_limit);
+    // A failed transient trigger would keep its name.
+    if (trigger && trigger->active == "failed") (void)reset_failed(name, time_limit);
     ended = ended && trigger && has_ended(*trigger);
   }
   return ended;
