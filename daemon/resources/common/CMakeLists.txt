@@ -1,5 +1,5 @@
 # Code that several resource types share.
-holdfast_library(holdfast_containers DIRECTORIES containers LINK holdfast_base)
+holdfast_library(holdfast_containers DIRECTORIES containers containers/clients LINK holdfast_base)
 holdfast_library(holdfast_program DIRECTORIES process LINK holdfast_containers holdfast_sdk_cxx)
 holdfast_library(holdfast_units DIRECTORIES systemd LINK holdfast_containers PkgConfig::SYSTEMD)
 holdfast_library(holdfast_volumes DIRECTORIES mapped LINK holdfast_base)

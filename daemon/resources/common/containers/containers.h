@@ -10,7 +10,7 @@
 #include "base/error.h"
 #include "base/process/process.h"
 #include "base/time/time.h"
-#include "resources/common/containers/request.h"
+#include "resources/common/containers/clients/request.h"
 
 namespace holdfast::units {
 

@@ -51,7 +51,7 @@ class ControlGroup {
 std::string group_in_slice(const std::string& slice, const std::string& unit);
 
 // Of the directories of two control groups: the same one, or one below it.
-inline bool lies_in(const std::string& group, const std::string& other) {
+inline bool is_in_group(const std::string& group, const std::string& other) {
   return group.starts_with(other) && (group.size() == other.size() || group[other.size()] == '/');
 }
 

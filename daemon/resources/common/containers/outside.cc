@@ -230,7 +230,7 @@ void Outside::settle(Duration limit, const KeepWaiting& keep_waiting) {
 
 // Without a control group of its own the resource has that of this process, but not those below it.
 bool Outside::is_inside(const std::string& group) const {
-  return owner_.group.empty() ? group == home_ : lies_in(group, home_);
+  return owner_.group.empty() ? group == home_ : is_in_group(group, home_);
 }
 
 // Returns the tracked processes, and the orphans of this monitor that have the resource's limit mark or share
@@ -286,7 +286,7 @@ void Outside::follow(const ProcessTable& table) {
     if (!marked.contains(pid) && is_login_of_a_person(group)) continue;
     const std::string whole = is_session(group) ? "" : enclosing(group);
     if (whole.find("/machine-") != std::string::npos) continue;  // libvirt lets its machines outlive itself
-    if (whole.empty() || lies_in(home_, whole) || !begun_by(ours, whole))
+    if (whole.empty() || is_in_group(home_, whole) || !begun_by(ours, whole))
       add(*process);
     else
       add(whole, {});

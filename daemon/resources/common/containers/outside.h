@@ -22,11 +22,11 @@
 #include "base/process/process_table.h"
 #include "base/threads/periodic_task.h"
 #include "base/time/time.h"
+#include "resources/common/containers/clients/request.h"
 #include "resources/common/containers/containers.h"
 #include "resources/common/containers/execs.h"
 #include "resources/common/containers/freezer.h"
 #include "resources/common/containers/hold.h"
-#include "resources/common/containers/request.h"
 
 namespace holdfast::units {
 

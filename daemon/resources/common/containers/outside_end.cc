@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/time/clock.h"
-#include "resources/common/containers/engine_sockets.h"
+#include "resources/common/containers/clients/engine_sockets.h"
 #include "resources/common/containers/outside.h"
 #include "resources/common/containers/transient.h"
 #include "resources/common/containers/who.h"

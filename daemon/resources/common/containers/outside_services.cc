@@ -44,7 +44,7 @@ std::vector<pid_t> Outside::service_members() const {
 
 bool Outside::is_in_service(const std::string& group) const {
   return std::ranges::any_of(services_,
-                             [&](const auto& known) { return lies_in(group, known.second.group); });
+                             [&](const auto& known) { return is_in_group(group, known.second.group); });
 }
 
 }  // namespace holdfast::units

@@ -11,10 +11,10 @@
 #include <fstream>
 
 #include "base/time/clock.h"
+#include "resources/common/containers/clients/engine_sockets.h"
+#include "resources/common/containers/clients/request.h"
 #include "resources/common/containers/containers.h"
 #include "resources/common/containers/control_group.h"
-#include "resources/common/containers/engine_sockets.h"
-#include "resources/common/containers/request.h"
 
 namespace holdfast::units {
 namespace {

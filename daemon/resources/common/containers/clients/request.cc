@@ -1,4 +1,4 @@
-#include "resources/common/containers/request.h"
+#include "resources/common/containers/clients/request.h"
 #include "base/strings.h"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-#include "resources/common/containers/engine_sockets.h"
+#include "resources/common/containers/clients/engine_sockets.h"
 
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
