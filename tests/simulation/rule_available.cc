@@ -1,6 +1,7 @@
 #include "simulation/rule_available.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/strings.h"
 #include "model/properties/bounds.h"
@@ -256,6 +257,10 @@ void FailbackRule::observe(bool applies) {
   std::erase_if(deadlines_, [&](const auto& entry) { return services_.find(entry.first) == nullptr; });
   for (const auto& [name, group] : services_.groups()) {
     const int node = preferred_node(group);
+    // A start on the preferred node can fail between two observations.
+    const bool has_just_failed_there =
+        std::exchange(generations_[name], group.generation) != group.generation &&
+        group.failed_over_from == node;
     if (node == 0) {
       cancel(name);
     } else if (world_.service(node).core() == nullptr ||
@@ -263,7 +268,7 @@ void FailbackRule::observe(bool applies) {
       deadlines_[name].reset();
     } else if (const auto entry = deadlines_.find(name); entry != deadlines_.end()) {
       std::optional<Instant>& deadline = entry->second;
-      if (services_.is_up(node) && (group.owner == node || group.is_moving)) {
+      if (services_.is_up(node) && (group.owner == node || group.is_moving || has_just_failed_there)) {
         cancel(name);
       } else if (!applies || !could_fail_back(group, node)) {
         deadline.reset();

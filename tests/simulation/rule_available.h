@@ -88,6 +88,7 @@ class FailbackRule {
   const ReportViolation report_;
   // The groups whose preferred node has been away. A deadline is set while the group could fail back.
   std::map<std::string, std::optional<Instant>> deadlines_;
+  std::map<std::string, uint64_t> generations_;  // at the previous observation
 };
 
 }  // namespace holdfast::sim
