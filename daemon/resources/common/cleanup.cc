@@ -35,12 +35,8 @@ class Requests {
   Status end(const LedgerEntry& entry) {
     auto& outside = open_.at(entry.detail);
     if (!outside) return fail(outside.error());
-    if (const std::string left = (*outside)->kill(engine_timeout); !left.empty())
-      return fail(
-          ErrorCode::busy,
-          fmt::format(
-              "Cannot clean up resource '{}': a container or virtual machine that it started still runs: {}",
-              entry.resource, left));
+    if (const Status killed = (*outside)->kill(engine_timeout); !killed)
+      return fail(fmt::format("Cannot clean up resource '{}'", entry.resource), killed.error());
     (*outside)->thaw();
     if (const std::string unclear = (*outside)->warning(); !unclear.empty()) printf("%s\n", unclear.c_str());
     return {};

@@ -128,10 +128,8 @@ class GenericProgram : public sdk::Instance {
     if (tree_.leader == 0) return sdk::Ended{};
     outside_->look();  // as long as those run who can tell what is theirs
     const bool dead = tree_.kill_and_wait(kill_limit);
-    if (const std::string left = outside_->kill(outside_limit); !left.empty())
-      return fail(ErrorCode::busy,
-                  fmt::format("Cannot stop the resource: {} was killed, but is still running", left), 0,
-                  "Reboot this node if the process does not exit");
+    if (const Status killed = outside_->kill(outside_limit); !killed)
+      return fail("Cannot stop the resource", killed.error());
     if (!dead)
       return fail(
           ErrorCode::busy,

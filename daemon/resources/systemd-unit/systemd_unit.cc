@@ -172,10 +172,8 @@ class SystemdUnit : public sdk::Instance {
       RETURN_IF_ERROR(units::end_at_once(name_, control_group, end_limit));  // The timer may just have fired.
       host_.forget("unit", timer_);
     }
-    if (const std::string left = outside->kill(outside_end); !left.empty())
-      return fail(ErrorCode::busy,
-                  fmt::format("Cannot stop {}: {} was killed, but is still running", name_, left), 0,
-                  "Reboot this node if the process does not exit");
+    if (const Status killed = outside->kill(outside_end); !killed)
+      return fail("Cannot stop " + name_, killed.error());
     latch_outside({}, check_patience);
     std::lock_guard lock(mutex_);
     taken_ = begun_ = held_ = false;

@@ -61,8 +61,8 @@ class Outside {
   void freeze();
   void thaw();
   // To be called when nobody of the resource's own group is left who could ask for more, and after a last
-  // look() before that. Empty: all has ended. Otherwise what has not, for people.
-  std::string kill(Duration limit);
+  // look() before that. An error has only the cause, so the caller adds the action.
+  Status kill(Duration limit);
   // For the sweep: of a request that is on record, since nobody had seen yet what came of it. Whatever may be
   // it is held from here on. corrupt: the note cannot be read.
   static Result<std::unique_ptr<Outside>> of_request(const std::string& note);
@@ -75,6 +75,7 @@ class Outside {
     std::vector<std::string> end_command;  // of a container
     std::string warning;
     bool is_transient_service = false;
+    std::string stop_error;            // from the last 'systemctl stop'
     bool maker_knows = true;           // systemd or the engine, that it has ended
     std::unique_ptr<Freezer> freezer;  // of a service, while it is held
     std::unique_ptr<Hold> hold;        // of anything else
@@ -143,6 +144,7 @@ class Outside {
   bool has_processes() const;
   void kill_known(std::set<std::string>& killed);
   void tell_makers();
+  Status explain_failed_kill(const std::string& left) const;
   void remove_services();
   void forget_all();
   void look_for_talkers(Duration age);

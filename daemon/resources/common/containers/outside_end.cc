@@ -13,7 +13,6 @@
 namespace holdfast::units {
 namespace {
 
-constexpr Duration systemd_patience = Duration::milliseconds(4000);
 constexpr Duration engine_stop_timeout = Duration::seconds(20);  // on a machine that has much to end
 constexpr Duration unclear_after = Duration::seconds(8);
 constexpr Duration between_looks = Duration::milliseconds(20);
@@ -160,7 +159,7 @@ void Outside::thaw() {
   freeze_all(false);
 }
 
-std::string Outside::kill(Duration limit) {
+Status Outside::kill(Duration limit) {
   const Instant until = uptime_now() + limit;
   std::set<std::string> killed;
   while (true) {
@@ -173,16 +172,30 @@ std::string Outside::kill(Duration limit) {
     const Duration pause = pause_after(begun, between_looks);
     kill_known(killed);
     tell_makers();
-    std::string left = running();
+    const std::string left = running();
     if (left.empty() && !more) {
       if (may_have_forked) continue;
       remove_services();
       forget_all();
-      return left;
+      return {};
     }
-    if (uptime_now() >= until) return left.empty() ? "a pending request to a container engine" : left;
+    if (uptime_now() >= until) return explain_failed_kill(left);
     sleep_for(pause);
   }
+}
+
+Status Outside::explain_failed_kill(const std::string& left) const {
+  if (left.empty())
+    return fail(ErrorCode::busy, "a request to a container engine is still pending", 0,
+                "Check the engine on this node");
+  const std::lock_guard lock(mutex_);
+  for (const auto& [path, group] : groups_)
+    if (!group.stop_error.empty())
+      return fail(ErrorCode::busy,
+                  fmt::format("systemd did not stop {}: {}", unit_of(path), group.stop_error), 0,
+                  fmt::format("Run 'systemctl status {}' on this node", unit_of(path)));
+  return fail(ErrorCode::busy, fmt::format("{} was killed, but is still running", left), 0,
+              "Reboot this node if the process does not exit");
 }
 
 // `killed` collects the groups of all rounds of one kill().
@@ -213,18 +226,13 @@ void Outside::tell_makers() {
       if (!group.maker_knows) uninformed[path] = group.end_command;
   }
   for (const auto& [path, end_command] : uninformed) {
-    bool told = true;
-    if (path.ends_with(".service")) {
-      auto command = with_triggers(unit_of(path));
-      command.insert(command.begin(),
-                     {"systemctl", "stop", "--no-block", "--job-mode=ignore-dependencies", "--"});
-      const auto ran = run_program(command, systemd_patience);
-      told = ran && (ran->exit_code == 0 || !find_transient_service(unit_of(path)));
-    }
+    const Status stop = path.ends_with(".service") ? request_service_stop(unit_of(path)) : Status();
+    bool told = stop.has_value();
     if (!end_command.empty()) told = run_program(until_done(end_command), engine_stop_timeout).has_value();
     std::lock_guard lock(mutex_);
     if (auto it = groups_.find(path); it != groups_.end()) {
       it->second.maker_knows = told;
+      it->second.stop_error = told || stop ? "" : stop.error().text();
       if (told) it->second.freezer.reset();
     }
   }

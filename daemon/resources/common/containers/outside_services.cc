@@ -14,7 +14,7 @@ void Outside::answer_unit(Asked& asked) {
   const std::string& name = asked.request.names.front();
   const auto service = find_transient_service(name);
   if (!service || service->created < asked.earliest_creation) return;
-  services_[name] = {service->identity, group_of_transient_service(name)};
+  services_[name].identity = service->identity;
   asked.answered = 1;
 }
 

@@ -15,6 +15,7 @@
 namespace holdfast::units {
 namespace {
 
+constexpr Duration request_timeout = Duration::seconds(4);
 constexpr Duration removal_timeout = Duration::seconds(2);
 
 std::string unit_file(const std::string& name) {
@@ -45,6 +46,20 @@ std::optional<std::string> search_slices(const std::string& name) {
   return std::nullopt;
 }
 
+// The command also names the transient timer, path and socket units that start the services.
+std::vector<std::string> systemctl_command(std::vector<std::string> words,
+                                           const std::vector<std::string>& services) {
+  words.insert(words.begin(), "systemctl");
+  words.insert(words.end(), {"--job-mode=ignore-dependencies", "--"});
+  for (const auto& service : services) {
+    for (const char* type : {".timer", ".path", ".socket"})
+      if (const std::string trigger = service.substr(0, service.rfind('.')) + type; is_transient(trigger))
+        words.push_back(trigger);
+    words.push_back(service);
+  }
+  return words;
+}
+
 }  // namespace
 
 std::optional<TransientService> find_transient_service(const std::string& name) {
@@ -72,24 +87,18 @@ std::string group_of_transient_service(const std::string& name) {
   return ControlGroup::at(predicted).exists() ? predicted : search_slices(name).value_or(predicted);
 }
 
-std::vector<std::string> with_triggers(const std::string& service) {
-  std::vector<std::string> out;
-  for (const char* type : {".timer", ".path", ".socket"})
-    if (const std::string trigger = service.substr(0, service.rfind('.')) + type; is_transient(trigger))
-      out.push_back(trigger);
-  out.push_back(service);
-  return out;
+Status request_service_stop(const std::string& service) {
+  HOLDFAST_TRY(const auto ran,
+               run_program(systemctl_command({"stop", "--no-block"}, {service}), request_timeout));
+  if (ran.exit_code == 0 || !find_transient_service(service)) return {};
+  return fail(ErrorCode::busy, fmt::format("systemctl exited with {}: {}", ran.exit_code,
+                                           ran.output.substr(0, ran.output.find('\n'))));
 }
 
 void remove_transient_services(const std::vector<std::string>& services) {
-  std::vector<std::string> names;
-  for (const auto& service : services)
-    if (is_transient(service))
-      for (const auto& name : with_triggers(service)) names.push_back(name);
-  if (names.empty()) return;
-  for (const char* verb : {"stop", "reset-failed"}) {
-    std::vector<std::string> command = {"systemctl", "--job-mode=ignore-dependencies", verb, "--"};
-    command.insert(command.end(), names.begin(), names.end());
+  if (services.empty()) return;
+  for (const auto& command :
+       {systemctl_command({"stop"}, services), systemctl_command({"reset-failed"}, services)}) {
     // The exit status is useless, because systemctl also fails for a unit that is already gone.
     if (const auto ran = run_program(command, removal_timeout); !ran)
       fprintf(stderr, "holdfast-monitor: Cannot run '%s': %s, ignoring\n", join(command, " ").c_str(),

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/error.h"
 #include "base/time/time.h"
 
 namespace holdfast::units {
@@ -27,8 +28,9 @@ Duration earliest_creation(uint64_t start_ticks);
 // Returns the directory of the service's control group. Without processes, the result is a prediction.
 std::string group_of_transient_service(const std::string& name);
 
-// Returns the transient timer, path and socket units that start the service, followed by the service.
-std::vector<std::string> with_triggers(const std::string& service);
+// Stops any service and its transient triggers, without waiting. Fails if systemd hangs, or refuses for a
+// transient service.
+Status request_service_stop(const std::string& service);
 
 // Frees the names of these services, so that systemd-run can create them again.
 void remove_transient_services(const std::vector<std::string>& services);

@@ -66,11 +66,13 @@ Result<sdk::Ended> Service::stop_by_force() {
 Status Service::kill_all() {
   outside_->look();  // as long as those run who can tell what is theirs
   bool dead = tree_.kill_and_wait(final_kill_limit);
-  std::string who = outside_->kill(final_kill_limit);
+  const Status killed = outside_->kill(final_kill_limit);
   const Instant begun = uptime_now(), until = begun + final_kill_limit;
   // "stop" must not find a zombie and wait for it to end.
   while (dead && orphans_->tend(tree_, 0) > 0 && (dead = uptime_now() < until)) let_killed_end(begun);
-  if (dead && who.empty()) return {};
+  if (dead && killed) return {};
+  if (dead) return fail("Cannot stop " + plan_->what, killed.error());
+  std::string who = outside_->running();
   for (const auto& process : tree_.processes()) append_item(who, ", ", describe(process));
   return fail(
       ErrorCode::busy,

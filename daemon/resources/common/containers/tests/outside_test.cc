@@ -160,10 +160,10 @@ class EngineTest : public ::testing::Test {
   }
   static Status end(const std::string& note) {
     HOLDFAST_TRY(auto outside, Outside::of_request(note));
-    const std::string left = outside->kill(Duration::seconds(20));
+    Status killed = outside->kill(Duration::seconds(20));
     EXPECT_EQ(outside->warning(), "");
     outside->thaw();
-    return left.empty() ? Status() : fail(ErrorCode::busy, left);
+    return killed;
   }
   bool lives() const { return waitpid(process_, nullptr, WNOHANG) == 0; }
 
@@ -214,7 +214,7 @@ TEST_F(EngineTest, AClientThatForksIsNotTwo) {
   EXPECT_EQ(outside.running(), "container web") << outside.warning();
   unit.kill_all();
   waitpid(asks, nullptr, 0);
-  EXPECT_EQ(outside.kill(Duration::seconds(5)), "");
+  EXPECT_TRUE(outside.kill(Duration::seconds(5)));
   EXPECT_FALSE(lives());
   process_ = 0;
   while (!unit.remove() && uptime_now() < until + Duration::seconds(10)) usleep(10'000);
@@ -223,10 +223,10 @@ TEST_F(EngineTest, AClientThatForksIsNotTwo) {
 TEST_F(EngineTest, WhatMayBeAnothersStaysHeldForThat) {
   auto one = Outside::of_request(request("db")), other = Outside::of_request(request("web"));
   ASSERT_TRUE(one && other);
-  EXPECT_EQ((*one)->kill(Duration::seconds(20)), "");
+  EXPECT_TRUE((*one)->kill(Duration::seconds(20)));
   (*one)->thaw();
   EXPECT_TRUE(container_.frozen() || !container_.populated());
-  EXPECT_EQ((*other)->kill(Duration::seconds(20)), "");
+  EXPECT_TRUE((*other)->kill(Duration::seconds(20)));
   EXPECT_FALSE(lives());
   process_ = 0;
 }
