@@ -497,6 +497,7 @@ TEST_F(SystemdUnit, TheStopFailsIfSystemdRefusesToStopATransientService) {
   m.bring_up("u", "systemd-unit", {{"Unit", "launcher"}});
   const auto stop = m.run(Order::TERMINATE, "u");
   EXPECT_NE(stop.message().find("refusing.service: Operation refused"), std::string::npos) << stop.message();
+  EXPECT_NE(stop.message().find("may still run"), std::string::npos) << stop.message();
   EXPECT_NE(stop.state(), State::OFFLINE);
   output_of("systemctl start simple; systemctl stop simple");
   EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE);

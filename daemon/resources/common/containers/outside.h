@@ -75,7 +75,7 @@ class Outside {
     std::vector<std::string> end_command;  // of a container
     std::string warning;
     bool is_transient_service = false;
-    std::string stop_error;            // from the last 'systemctl stop'
+    Status stop_request;               // the last one, to systemd or the engine
     bool maker_knows = true;           // systemd or the engine, that it has ended
     std::unique_ptr<Freezer> freezer;  // of a service, while it is held
     std::unique_ptr<Hold> hold;        // of anything else

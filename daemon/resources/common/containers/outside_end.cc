@@ -52,6 +52,22 @@ Note note_of(const std::vector<std::string>& command) {
   return out;
 }
 
+// If there is an `end_command`, only its result counts.
+Status request_stop(const std::string& group, const std::vector<std::string>& end_command) {
+  const std::string unit = unit_of(group);
+  const Status stop = unit.ends_with(".service") ? request_service_stop(unit) : Status();
+  if (!end_command.empty()) {
+    if (const auto ran = run_program(until_done(end_command), engine_stop_timeout); !ran)
+      return fail(ErrorCode::busy,
+                  fmt::format("'{}' failed: {}", without_values(end_command), ran.error().text()), 0,
+                  "Check the container engine on this node");
+  } else if (!stop) {
+    return fail(ErrorCode::busy, fmt::format("systemd did not stop {}: {}", unit, stop.error().text()), 0,
+                fmt::format("Run 'systemctl status {}' on this node", unit));
+  }
+  return {};
+}
+
 void signal_all(const std::map<pid_t, uint64_t>& processes, int number) {
   for (const auto& [pid, start] : processes)
     if (runs(pid, start)) ::kill(pid, number);
@@ -190,10 +206,7 @@ Status Outside::explain_failed_kill(const std::string& left) const {
                 "Check the engine on this node");
   const std::lock_guard lock(mutex_);
   for (const auto& [path, group] : groups_)
-    if (!group.stop_error.empty())
-      return fail(ErrorCode::busy,
-                  fmt::format("systemd did not stop {}: {}", unit_of(path), group.stop_error), 0,
-                  fmt::format("Run 'systemctl status {}' on this node", unit_of(path)));
+    if (!group.stop_request) return fail(fmt::format("{} may still run", left), group.stop_request.error());
   return fail(ErrorCode::busy, fmt::format("{} was killed, but is still running", left), 0,
               "Reboot this node if the process does not exit");
 }
@@ -226,13 +239,11 @@ void Outside::tell_makers() {
       if (!group.maker_knows) uninformed[path] = group.end_command;
   }
   for (const auto& [path, end_command] : uninformed) {
-    const Status stop = path.ends_with(".service") ? request_service_stop(unit_of(path)) : Status();
-    bool told = stop.has_value();
-    if (!end_command.empty()) told = run_program(until_done(end_command), engine_stop_timeout).has_value();
+    const Status told = request_stop(path, end_command);
     std::lock_guard lock(mutex_);
     if (auto it = groups_.find(path); it != groups_.end()) {
-      it->second.maker_knows = told;
-      it->second.stop_error = told || stop ? "" : stop.error().text();
+      it->second.maker_knows = told.has_value();
+      it->second.stop_request = told;
       if (told) it->second.freezer.reset();
     }
   }

@@ -8,6 +8,7 @@
 #include "base/io/read_file.h"
 #include "base/process/process.h"
 #include "base/strings.h"
+#include "base/text/utf8.h"
 #include "base/time/clock.h"
 #include "resources/common/containers/control_group.h"
 #include "resources/common/containers/who.h"
@@ -17,6 +18,7 @@ namespace {
 
 constexpr Duration request_timeout = Duration::seconds(4);
 constexpr Duration removal_timeout = Duration::seconds(2);
+constexpr size_t output_bytes_max = 400;
 
 std::string unit_file(const std::string& name) {
   return "/run/systemd/transient/" + name;
@@ -92,7 +94,7 @@ Status request_service_stop(const std::string& service) {
                run_program(systemctl_command({"stop", "--no-block"}, {service}), request_timeout));
   if (ran.exit_code == 0 || !find_transient_service(service)) return {};
   return fail(ErrorCode::busy, fmt::format("systemctl exited with {}: {}", ran.exit_code,
-                                           ran.output.substr(0, ran.output.find('\n'))));
+                                           in_one_line(trim(ran.output), output_bytes_max)));
 }
 
 void remove_transient_services(const std::vector<std::string>& services) {

@@ -72,8 +72,9 @@ Status Service::kill_all() {
   while (dead && orphans_->tend(tree_, 0) > 0 && (dead = uptime_now() < until)) let_killed_end(begun);
   if (dead && killed) return {};
   if (dead) return fail("Cannot stop " + plan_->what, killed.error());
-  std::string who = outside_->running();
+  std::string who;
   for (const auto& process : tree_.processes()) append_item(who, ", ", describe(process));
+  if (!killed) append_item(who, "; ", killed.error().message);
   return fail(
       ErrorCode::busy,
       fmt::format("Cannot stop {}: these killed processes are blocked on a device: {}", plan_->what, who), 0,

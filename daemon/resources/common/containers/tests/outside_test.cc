@@ -184,6 +184,15 @@ TEST_F(EngineTest, WhatAKilledClientAskedForIsEndedThoughItsEngineAnswersLate) {
   process_ = 0;
 }
 
+TEST_F(EngineTest, AFailedStopNamesTheEngineThatHangs) {
+  std::ofstream("rm") << "sleep 60\n";
+  const Status ended = end(request("web"));
+  ASSERT_FALSE(ended);
+  const std::string text = ended.error().text();
+  for (const char* part : {"container web may still run", "docker rm' failed", "Check the container engine"})
+    EXPECT_NE(text.find(part), std::string::npos) << text;
+}
+
 TEST_F(EngineTest, OneWithoutANameIsFoundByWhatItRuns) {
   const std::string words =
       R"([")" + client_ + R"(", "docker", 1, "docker", "run", "--rm", "tiny", "sleep", )";
