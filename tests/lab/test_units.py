@@ -65,7 +65,8 @@ def test_short_calls_of_systemd_run_are_tracked(cluster):
 def test_what_killed_monitors_ran_ends_before_others_start_it(cluster, figures):
     """Out of memory, or somebody's kill -9: the service starts again after two seconds only."""
     owner, _ = cluster.owner_and_other("web")
-    took = owner.check(f"pid={main_pid(owner)}; kill -KILL $(pidof holdfastd holdfast-monitor); begun=$(date +%s%3N); "
+    # Without SIGSTOP, a monitor can notice the end of holdfastd and clean up before it is killed.
+    took = owner.check(f"pid={main_pid(owner)}; all=$(pidof holdfastd holdfast-monitor); kill -STOP $all; kill -KILL $all; begun=$(date +%s%3N); "
                        "while kill -0 $pid 2>/dev/null; do sleep 0.02; done; echo $(($(date +%s%3N) - begun))", timeout=90)
     figures(f"service and monitor killed: what they ran has ended after {int(took)} ms")
     assert int(took) < 1500
