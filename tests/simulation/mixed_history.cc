@@ -384,9 +384,20 @@ class MixedHistory final : public Driver {
              difference);
   }
 
+  // True if a resource has failed for an accepted cause, such as an expired lease, and is still down.
+  bool has_lasting_failure() const {
+    for (const auto& [name, group] : services_.groups())
+      for (const Services::Resource& resource : group.resources)
+        if (resource.state != core::ResourceState::online &&
+            undisturbed_.causes.failed_resources.contains(resource.name))
+          return true;
+    return false;
+  }
+
   void check_preview() {
     // No preview can know of a needless stop, or of a resource that fails.
-    if (!phase_.preview || undisturbed_.causes.is_everywhere || count_failovers() > phase_.preview->failovers)
+    if (!phase_.preview || undisturbed_.causes.is_everywhere ||
+        count_failovers() > phase_.preview->failovers || has_lasting_failure())
       return;
     const auto preview = *phase_.preview;
     // A preview includes failbacks and separations, which wait for a minute.
