@@ -246,11 +246,14 @@ bool find_node_for_start(Subject& s) {
   if (s.is_wanted && s.key.find(group::AntiAffinityClassNames) != nullptr &&
       failover::is_stopped(s.tree, s.resources, s.now.members))
     s.wait();
-  // An offline leader would take its running followers along.
+  if (ban.empty()) return false;
+  // A leader with nothing to start would take its running followers along.
   const auto runs = [&](const std::string& name) {
     return failover::is_running(s.tree, name, s.now.members);
   };
-  if (ban.empty() || (!s.is_wanted && std::ranges::any_of(s.links.followers, runs))) return false;
+  if (std::ranges::any_of(s.links.followers, runs) &&
+      (!s.is_wanted || failover::wanted_resources(s.tree, s.group).empty()))
+    return false;
   const Admission admission = s.admit(MoveKind::start, {});
   const std::string reason =
       fmt::format("the group may not start on '{}'; {}", s.owner_name(), admission.text);
