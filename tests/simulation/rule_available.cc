@@ -77,11 +77,12 @@ bool AvailableRule::could_run(const Group& group, int node) const {
       return std::ranges::any_of(group.resources, [&](const Resource& one) {
         return one.is_service && services_.runs(group, one, group.owner);
       });
-    if (&services_.root(other) == &services_.root(group) && !other.dependencies.empty()) return true;
-    return (&services_.root(other) == &services_.root(group) ||
-            (other.apart_from == group.name && other.owner == node)) &&
-           std::ranges::any_of(other.resources,
-                               [&](const Resource& one) { return services_.runs(other, one, other.owner); });
+    const bool is_in_unit = &services_.root(other) == &services_.root(group);
+    const bool is_displaced = other.apart_from == group.name && other.owner == node;
+    if ((is_in_unit || (is_displaced && other.is_wanted)) && !other.dependencies.empty()) return true;
+    return (is_in_unit || is_displaced) && std::ranges::any_of(other.resources, [&](const Resource& one) {
+             return services_.runs(other, one, other.owner);
+           });
   };
   if (node != group.owner && group.tried_on.contains(node) &&
       std::ranges::any_of(services_.groups(), is_interrupted))

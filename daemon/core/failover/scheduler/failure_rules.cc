@@ -64,7 +64,7 @@ bool still_serves(const Subject& s) {
 
 // The nodes on which another attempt would stop a healthy service.
 NodeSet costly_nodes(const Subject& s) {
-  // Each move would restart the wait of another group of the unit for its Dependencies.
+  // Each move would restart the wait for Dependencies of a group that it takes along or displaces.
   const std::string& leader = s.now.relations().placed_with(s.group.name);
   const auto waits = [&](const std::string& name) {
     return name != s.group.name && !s.tree.get(group_path(name), group::Dependencies).empty() &&
@@ -75,7 +75,9 @@ NodeSet costly_nodes(const Subject& s) {
     return node_ids(s.tree);
   NodeSet nodes;
   for (const auto& other : s.links.displaces)
-    if (failover::is_running(s.tree, other, s.now.members)) nodes.add(s.now.snapshot().node_of(other));
+    if (const NodeId node = s.now.snapshot().node_of(other);
+        node != NodeId{} && (failover::is_running(s.tree, other, s.now.members) || waits(other)))
+      nodes.add(node);
   return nodes;
 }
 
