@@ -138,6 +138,18 @@ Duration AvailableRule::time_allowed(const Group& group, const Outage& outage, i
   return time + retry;
 }
 
+// After its own failure, a group waits for its Dependencies again, because their absence may be the cause.
+void AvailableRule::allow_repeated_wait(const Group& group, Outage& outage) const {
+  const auto is_down = [&](const std::string& name) {
+    const Group* first = services_.find_on(name, group.owner);
+    return first != nullptr && services_.node_of(*first) == 0;
+  };
+  const uint64_t attempts = group.failovers + group.retries;
+  if (std::exchange(outage.attempts, attempts) < attempts && outage.deadline &&
+      std::ranges::any_of(group.dependencies, is_down))
+    outage.deadline = *outage.deadline + services_.dependency_timeout();
+}
+
 // The pause before a retry counts from a wall time of the quorum owner. A new quorum owner with an earlier
 // clock retries later.
 Duration AvailableRule::retry_delay_by_clocks(const Outage& outage) const {
@@ -190,6 +202,7 @@ void AvailableRule::observe(bool applies) {
         outage.tried.insert(group.owner).second && outage.tried.size() == 1)
       outage.deadline.reset();
     outage.tried.insert(group.retried_on.begin(), group.retried_on.end());
+    allow_repeated_wait(group, outage);
     const auto remedy = applies ? find_remedy(group, outage.tried) : std::nullopt;
     if (!remedy) {
       outage.deadline.reset();

@@ -38,6 +38,7 @@ class AvailableRule {
     bool has_failure = false;         // It stays set during a retry.
     std::optional<Instant> deadline;  // Set while the service could run.
     bool is_reported = false;
+    uint64_t attempts = 0;  // failovers and retries
   };
   struct Remedy {
     int node = 0;
@@ -50,6 +51,7 @@ class AvailableRule {
   bool could_run(const Group& group, int node) const;
   bool could_take_unit(const Group& group, int node) const;
   Duration time_allowed(const Group& group, const Outage& outage, int node) const;
+  void allow_repeated_wait(const Group& group, Outage& outage) const;
   Duration retry_delay_by_clocks(const Outage& outage) const;
   std::string kind_of_failure(const Group& group, const Outage& outage, int node) const;
   std::string kind_of(const Group& group, const Outage& outage, const Remedy& remedy) const;
