@@ -76,7 +76,7 @@ NodeSet costly_nodes(const Subject& s) {
   NodeSet nodes;
   for (const auto& other : s.links.displaces)
     if (const NodeId node = s.now.snapshot().node_of(other);
-        node != NodeId{} && (failover::is_running(s.tree, other, s.now.members) || waits(other)))
+        !node.is_none() && (failover::is_running(s.tree, other, s.now.members) || waits(other)))
       nodes.add(node);
   return nodes;
 }
