@@ -58,7 +58,8 @@ void Relations::add(const Tree& tree, const std::string& name, const Tree::Key& 
     for (const NodeId node : nodes) own.required.push_back(instance_name(tree, other, node));
   }
   for (const auto& other : own.required) links_[other].dependents.push_back(name);
-  if (!key.get(group::SameNodeAs).empty()) {
+  if (const std::string followed = key.get(group::SameNodeAs); !followed.empty()) {
+    links_[followed].is_followed = true;
     own.leader = leader_of(tree, name);
     links_[own.leader].followers.push_back(name);
   }

@@ -24,6 +24,7 @@ struct GroupLinks {
   // SameNodeAs chains end in a leader, which is placed for all of its followers. A leader has no leader.
   std::string leader;
   Groups followers;
+  bool is_followed = false;      // Also true in the middle of a chain, where `followers` is empty.
   Groups apart_from, displaces;  // ApartFrom, and its reverse
   Groups avoids, avoided_by;     // PreferApartFrom, and its reverse
   std::string definition;        // of an instance

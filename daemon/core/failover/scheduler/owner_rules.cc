@@ -151,8 +151,8 @@ bool replace_absent_owner(Subject& s) {
   if (s.now.members.contains(group.owner)) return false;
   // An instance waits for its own node.
   if (!s.links.definition.empty() || in_maintenance(s.tree, group.owner)) return true;
-  const bool needs_owner =
-      (s.is_wanted && !s.resources.empty()) || group.moving() || !s.links.followers.empty();
+  // A group in the middle of a SameNodeAs chain can become the leader, and must then be with its followers.
+  const bool needs_owner = (s.is_wanted && !s.resources.empty()) || group.moving() || s.links.is_followed;
   if (group.owner.is_none() && !needs_owner) return true;
   const bool is_first = group.last_owner().is_none();
   const std::string why = is_first ? ""
