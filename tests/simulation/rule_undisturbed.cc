@@ -114,6 +114,7 @@ void UndisturbedRule::add_lasting_causes() {
     const bool is_retired = group.is_instance() && !group.is_wanted;
     // A ban that is committed before the start is reported moves the group.
     const bool is_banned_early =
+        std::ranges::any_of(group.resources, &Resource::is_wanted) &&
         std::ranges::any_of(
             group.resources,
             [owner = group.owner](const Resource& one) { return !one.permitted.contains(owner); }) &&
