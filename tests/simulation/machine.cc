@@ -159,9 +159,10 @@ void Machine::end_program(const std::string& name) {
 }
 
 bool Machine::runs(const std::string& resource) const {
-  return programs_.count(resource) != 0 ||
-         std::any_of(programs_.begin(), programs_.end(),
-                     [part = resource + "/"](const auto& one) { return one.first.starts_with(part); });
+  for (auto it = programs_.lower_bound(resource); it != programs_.end() && it->first.starts_with(resource);
+       ++it)
+    if (it->first.size() == resource.size() || it->first[resource.size()] == '/') return true;
+  return false;
 }
 
 bool Machine::is_active(const std::string& what) const {
