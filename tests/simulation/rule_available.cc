@@ -61,7 +61,9 @@ bool AvailableRule::could_take_unit(const Group& group, int node) const {
   return services_.node_of(leader) != 0 && std::ranges::all_of(services_.groups(), [&](const auto& entry) {
            const Group& other = entry.second;
            if (&services_.root(other) == &leader)
-             return !other.is_wanted || (services_.permits(other, node) && !services_.is_broken(other, node));
+             return !other.is_wanted ||
+                    (services_.permits(other, node) && !services_.is_broken(other, node) &&
+                     !faults_.has_poor_connectivity(other, node));
            // A follower has no right to displace a group.
            return other.owner != node ||
                   (other.apart_from.empty() && other.avoids.empty() && other.name != leader.avoids);

@@ -39,6 +39,8 @@ class UndisturbedRule {
   void set_unreachable(int node, bool fails) { unreachable_until_[node] = end_of(fails); }
   bool has_connectivity_problems() const;
   bool fails_connectivity_check(const Services::Group& group, int node) const;
+  // True if a failed check would move the group away from the node.
+  bool has_poor_connectivity(const Services::Group& group, int node) const;
 
   // Call it regularly, and after each start and stop.
   void observe();
@@ -52,7 +54,6 @@ class UndisturbedRule {
   Instant end_of(bool fails) const;
   bool was_running(const Resource& resource) const;
   bool was_running(const Group& group, int node) const;
-  bool has_poor_connectivity(const Group& group, int node) const;
   bool may_fail_over(const Group& group) const { return may_fail_over_from(group, group.owner); }
   bool may_fail_over_from(const Group& group, int node) const;
   bool may_move_by_itself(const Group& group) const;
