@@ -133,7 +133,7 @@ bool restores_storage(const Situation& now, const std::string& group, const Cand
     const Tree::Key& key = now.tree.key(resource_path(name));
     return key.get(resource::Group) == group && failover::is_storage(key.get(resource::Type));
   };
-  return node.connectivity == 0 && now.tree.get(resource_path(node.out_of_reach), resource::Group) == group &&
+  return now.tree.get(resource_path(node.out_of_reach), resource::Group) == group &&
          now.relations().of(group).leader.empty() &&
          std::ranges::any_of(failover::read_group(now.tree, group).failed_resources, is_own_storage) &&
          std::ranges::none_of(now.tree.get(node_path(node.id), node::Unreachable), is_own_storage);
@@ -141,9 +141,9 @@ bool restores_storage(const Situation& now, const std::string& group, const Cand
 
 // Returns why a node that can take the group is not worth an optional move, or an empty string.
 std::string drawback(const Situation& now, const Move& move, const CandidateNode& node, Duration* recheck) {
-  const bool is_ready = node.out_of_reach.empty() && node.connectivity == 0;
   if (move.kind == retry)
-    return is_ready || restores_storage(now, move.group, node) ? "" : node.penalty_text();
+    return node.out_of_reach.empty() || restores_storage(now, move.group, node) ? "" : node.penalty_text();
+  const bool is_ready = node.out_of_reach.empty() && node.connectivity == 0;
   if (move.kind == follower_room) return is_ready && node.stops_group.empty() ? "" : node.penalty_text();
   if (node.penalties() != 0) return node.penalty_text();
   // The next retry of a failed follower would move the unit back.

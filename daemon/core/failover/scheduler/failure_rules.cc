@@ -81,6 +81,15 @@ NodeSet costly_nodes(const Subject& s) {
   return nodes;
 }
 
+// A node with poor connectivity is the last resort. It gets its turn after a timed retry, and only if the
+// attempt stops no service.
+Admission admit_retry(Subject& s, NodeSet excluded) {
+  const std::string& leader = s.now.relations().placed_with(s.group.name);
+  for (const NodeId node : s.key.get(group::Retries) == 0 ? s.now.members : s.now.members & costly_nodes(s))
+    if (s.now.snapshot().connectivity(leader, node).severity != 0) excluded.add(node);
+  return s.admit(MoveKind::retry, excluded);
+}
+
 // The resources whose failure concerns the group.
 std::vector<std::string> failed_resources(const Subject& s) {
   std::vector<std::string> failed = s.resources;
@@ -232,7 +241,7 @@ bool answer_failover_request(Subject& s) {
   Admission admission = s.admit(MoveKind::failure, s.key.get(group::Retries) == 0 ? here : tried);
   // The earlier failure has used up the default failovers, and may forbid retries.
   if (!admission && is_new && s.group.failed)
-    if (Admission other = s.admit(MoveKind::retry, here)) admission = std::move(other);
+    if (Admission other = admit_retry(s, here)) admission = std::move(other);
   const std::string cause = s.key.text(group::Reason, "a resource failed");
   s.rely_on(s.path, {group::FailoverRequested});
   s.edit.set(s.path, group::FailedResources, failed).set(s.path, group::FailedEarlier, earlier);
@@ -294,7 +303,7 @@ bool retry(Subject& s) {
   if (((awaited & here) - members_not_ready(s)) == here)
     return retry_in_place(s, fmt::format(": node '{}' is ready for the group again", s.owner_name()));
   if (const Admission admission =
-          s.admit(MoveKind::retry, (node_ids(s.tree) - awaited) | tried | here | unchecked_nodes(s))) {
+          admit_retry(s, (node_ids(s.tree) - awaited) | tried | here | unchecked_nodes(s))) {
     // The node counts as tried even if another group of the unit fails there first.
     set_nodes(s, group::TriedOn, tried | NodeSet::of(admission.to));
     set_nodes(s, group::RetriedOn, nodes_in(s, group::RetriedOn) | NodeSet::of(admission.to));
@@ -310,7 +319,7 @@ bool retry(Subject& s) {
     s.drop({group::RetriedOn});
     const NodeSet still_tried = tried & costly_nodes(s);
     set_nodes(s, group::TriedOn, still_tried);
-    if (!s.admit(MoveKind::retry, still_tried | here)) forget_recovered_resources(s);
+    if (!admit_retry(s, still_tried | here)) forget_recovered_resources(s);
     return retry_in_place(s, " after RetryPeriodOnFailure");
   }
   s.check_after(until_wall_time(since + pause_ms, s.now.wall_ms));
