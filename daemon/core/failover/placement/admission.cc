@@ -157,7 +157,9 @@ std::string drawback(const Situation& now, const Move& move, const CandidateNode
   const Duration settled = std::max(failback_settled_after, Duration::seconds(delay));
   if (const auto up = now.available_for.find(node.id);
       up != now.available_for.end() && up->second < settled) {
-    *recheck = std::min(*recheck, settled - up->second);
+    // Nodes that joined together report slightly different times. Placement must choose among them all.
+    const Duration spread = Duration::milliseconds(move.to.is_none() ? 50 : 0);
+    *recheck = std::min(*recheck, settled - up->second + spread);
     return fmt::format("has not been healthy for {} s (FailbackDelay, at least a minute)",
                        settled.ms() / 1000);
   }
