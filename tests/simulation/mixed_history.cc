@@ -45,7 +45,7 @@ class MixedHistory final : public Driver {
   struct Preview {
     api::Forecast forecast;
     TruthfulRule::Before before;
-    uint64_t failovers = 0;
+    uint64_t recoveries = 0;
   };
   // The events since the cluster was last at rest.
   struct Phase {
@@ -263,12 +263,12 @@ class MixedHistory final : public Driver {
     if (is_predictable()) answer = query(world_.any_member(), std::move(request));
     begin_event(is_fault);
     if (answer && answer->has_forecast() && world_.any_member() != 0)
-      phase_.preview = Preview{answer->forecast(), truthful_.record(), count_failovers()};
+      phase_.preview = Preview{answer->forecast(), truthful_.record(), count_recoveries()};
   }
 
-  uint64_t count_failovers() const {
+  uint64_t count_recoveries() const {
     uint64_t count = 0;
-    for (const auto& [name, group] : services_.groups()) count += group.failovers;
+    for (const auto& [name, group] : services_.groups()) count += group.failovers + group.retries;
     return count;
   }
 
@@ -397,7 +397,7 @@ class MixedHistory final : public Driver {
   void check_preview() {
     // No preview can know of a needless stop, or of a resource that fails.
     if (!phase_.preview || undisturbed_.causes.is_everywhere ||
-        count_failovers() > phase_.preview->failovers || has_lasting_failure())
+        count_recoveries() > phase_.preview->recoveries || has_lasting_failure())
       return;
     const auto preview = *phase_.preview;
     // A preview includes failbacks and separations, which wait for a minute.
