@@ -70,9 +70,17 @@ bool AvailableRule::could_take_unit(const Group& group, int node) const {
          });
 }
 
+// A failed group tries a node that fails a connectivity check of its unit only after a timed retry.
+bool AvailableRule::is_last_resort(const Group& group, int node) const {
+  return group.has_failed && std::ranges::any_of(services_.groups(), [&](const auto& entry) {
+           return &services_.root(entry.second) == &services_.root(group) &&
+                  faults_.fails_connectivity_check(entry.second, node);
+         });
+}
+
 bool AvailableRule::could_run(const Group& group, int node) const {
   if (!services_.permits(group, node) || services_.is_broken(group, node)) return false;
-  // A program that works is not stopped for a second attempt on the same node.
+  // A program that works is not stopped for a second attempt on the same node, or for a last resort.
   const auto is_interrupted = [&](const auto& entry) {
     const Group& other = entry.second;
     if (&other == &group)
@@ -86,7 +94,7 @@ bool AvailableRule::could_run(const Group& group, int node) const {
              return services_.runs(other, one, other.owner);
            });
   };
-  if (node != group.owner && group.tried_on.contains(node) &&
+  if (node != group.owner && (group.tried_on.contains(node) || is_last_resort(group, node)) &&
       std::ranges::any_of(services_.groups(), is_interrupted))
     return false;
   if (const Group& leader = services_.root(group); &leader != &group) {
@@ -128,7 +136,7 @@ Duration AvailableRule::time_allowed(const Group& group, const Outage& outage, i
   Duration time = reaction_max;
   if (!group.dependencies.empty()) time = time + services_.dependency_timeout();
   if (!services_.root(group).preferred.empty()) time = time + services_.cold_start_wait();
-  if (!outage.tried.contains(node)) return time;
+  if (!outage.tried.contains(node) && !is_last_resort(group, node)) return time;
   // Without RetryPeriodOnFailure the pauses double, so the next pause is as long as the outage so far.
   // A failure soon after a recovery continues the earlier pauses.
   Duration retry = Duration::seconds(int64_t{60} << std::min<uint64_t>(group.retries, 6));
