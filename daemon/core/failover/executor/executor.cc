@@ -40,6 +40,7 @@ bool Executor::announced() {
     edit.require_unset(node, node::Joins);
   const uint64_t joins = host_.database().get(node, node::Joins) + 1;
   edit.set(node, node::Joins, joins).set(node, node::JoinedAs, host_.incarnation().value);
+  if (adopted_) forget_old_starts();
   reset_states(edit);
   renew_left(edit, joins);
   if (excused_) excuse(edit, node);

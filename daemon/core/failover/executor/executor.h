@@ -148,6 +148,7 @@ class Executor {
   void terminate(const std::string& name, Local& local, Instant now);
   bool may_start(const GroupRun& run, const failover::ResourceFacts& resource, Local& local, Instant now);
   bool is_permitted(const GroupRun& run, const std::string& resource, Local& local) const;
+  void forget_old_starts();
   void reset_states(Edit& edit) const;
   bool is_stopping() const;
   void retire_if_replaced(const std::string& name, Local& local, Instant now);

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "core/failover/executor/executor.h"
+#include "core/failover/placement/policy.h"
+#include "model/state/group_state.h"
 
 namespace holdfast::core {
 
@@ -21,6 +23,21 @@ void Executor::adopt(const monitor::Handover& handover, Instant now) {
     local.started_here = report.state() != monitor::OFFLINE;
     local.start.generation = report.generation();
     on_report(report, now, true);
+  }
+}
+
+// A monitor reports a failure until the next start, even if the group has stopped since and lost its right
+// to this node. Such a resource must not restart in place (R8).
+void Executor::forget_old_starts() {
+  for (const auto& [group, resources] : failover::index_groups(host_.database())) {
+    if (failover::is_running(host_.database(), group, host_.members())) continue;
+    for (const auto& name : resources) {
+      const auto local = locals_.find(name);
+      if (local == locals_.end() || active(local->second)) continue;
+      local->second.started_here = false;
+      if (resource_state(host_.database(), name) == ResourceState::offline)
+        local->second.machine.forget_failures();
+    }
   }
 }
 
