@@ -281,10 +281,9 @@ void FailbackRule::observe(bool applies) {
   std::erase_if(deadlines_, [&](const auto& entry) { return services_.find(entry.first) == nullptr; });
   for (const auto& [name, group] : services_.groups()) {
     const int node = preferred_node(group);
-    // A start on the preferred node can fail between two observations.
-    const bool has_just_failed_there =
-        std::exchange(generations_[name], group.generation) != group.generation &&
-        group.failed_over_from == node;
+    // The group can fail on the preferred node, or be displaced from it, between two observations.
+    const bool has_just_left =
+        std::exchange(generations_[name], group.generation) != group.generation && group.driven_from == node;
     if (node == 0) {
       cancel(name);
     } else if (world_.service(node).core() == nullptr ||
@@ -292,7 +291,7 @@ void FailbackRule::observe(bool applies) {
       deadlines_[name].reset();
     } else if (const auto entry = deadlines_.find(name); entry != deadlines_.end()) {
       std::optional<Instant>& deadline = entry->second;
-      if (services_.is_up(node) && (group.owner == node || group.is_moving || has_just_failed_there)) {
+      if (services_.is_up(node) && (group.owner == node || group.is_moving || has_just_left)) {
         cancel(name);
       } else if (!applies || !could_fail_back(group, node)) {
         deadline.reset();

@@ -116,8 +116,9 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
   group.has_health_program = !key.text("HealthProgram").empty();
   group.dependencies = facts.dependencies;
   group.owner = static_cast<int>(facts.owner.value);
-  if (key.text("OwnerCause") == "resource")
-    group.failed_over_from = static_cast<int>(key.number("PreviousOwner"));
+  if (key.text("OwnerCause") == "resource" ||
+      key.text("Reason").starts_with(fmt::format("node 'n{}' has group ", key.number("PreviousOwner"))))
+    group.driven_from = static_cast<int>(key.number("PreviousOwner"));
   group.failovers = key.number("FailoverCount");
   for (const NodeId node : NodeSet(key.number("FailedOn")))
     group.failed_on.insert(static_cast<int>(node.value));

@@ -52,7 +52,7 @@ class Services {
     std::vector<std::string> dependencies;
     bool is_outside_failback_window = false;  // on at least one wall clock
     int owner = 0;
-    int failed_over_from = 0;  // the previous owner, if a failed resource caused the last move
+    int driven_from = 0;  // the previous owner, if a failed resource or ApartFrom caused the last move
     uint64_t generation = 0, failovers = 0, failbacks = 0, retries = 0;
     std::set<int> failed_on;   // A relation does not move the group back to these nodes.
     std::set<int> tried_on;    // The failed resource has failed on these nodes too.
