@@ -251,6 +251,8 @@ void UndisturbedRule::check_relations() const {
 }
 
 void UndisturbedRule::observe() {
+  // A resource can be deleted before its start is published, and its name can be used again.
+  std::erase_if(seen_, [&](const auto& entry) { return !services_.has_resource(entry.first); });
   if (!causes.is_everywhere) add_lasting_causes();
   std::erase_if(has_run_, [&](const auto& name) { return services_.find(name) == nullptr; });
   for (const auto& [name, group] : services_.groups()) {

@@ -174,6 +174,9 @@ void Services::refresh() {
   for (const auto& name : tree.children("groups"))
     if (!is_odd(name) && tree.number(core::group_path(name), "Parallel") == 0)
       groups_.emplace(name, read_group(tree, name));
+  resource_names_.clear();
+  for (const auto& [name, group] : groups_)
+    for (const Resource& resource : group.resources) resource_names_.insert(resource.name);
   paused_.clear();
   draining_.clear();
   stopping_.clear();

@@ -72,6 +72,7 @@ class Services {
 
   const std::map<std::string, Group>& groups() const { return groups_; }
   const Group* find(const std::string& name) const;
+  bool has_resource(const std::string& name) const { return resource_names_.contains(name); }
   // Returns the group itself, or the instance on `node` if the group is parallel.
   const Group* find_on(const std::string& name, int node) const;
   // Returns the end of the SameNodeAs chain.
@@ -127,6 +128,7 @@ class Services {
   std::pair<uint64_t, uint64_t> version_;  // epoch and sequence number
   Instant read_at_, view_seen_at_;
   std::map<std::string, Group> groups_;
+  std::set<std::string> resource_names_;
   std::set<int> paused_, draining_, stopping_, quarantined_, unready_;
   std::map<int, Instant> up_since_;
   bool drains_on_shutdown_ = true;
