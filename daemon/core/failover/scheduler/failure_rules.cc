@@ -90,6 +90,25 @@ Admission admit_retry(Subject& s, NodeSet excluded) {
   return s.admit(MoveKind::retry, excluded);
 }
 
+// A group that waits for its turn or for its leader is still Offline.
+bool is_starting(const Subject& s, const std::string& name) {
+  const GroupState state = derive_group_state(s.tree, name, s.now.members);
+  return state == GroupState::pending ||
+         (state == GroupState::offline && failover::should_run(s.tree, name) &&
+          !failover::read_group(s.tree, name).maintenance &&
+          lasting_stop_cause(s.tree, name, s.now.members).empty());
+}
+
+// The nodes that have failed before a retry brought the unit here. Empty once that attempt is over.
+NodeSet tried_before_retry(const Subject& s, const std::vector<std::string>& unit) {
+  NodeSet nodes;
+  for (const auto& name : unit)
+    if (const Tree::Key& key = s.tree.key(group_path(name));
+        NodeSet(key.get(group::RetriedOn)).contains(s.group.owner) && is_starting(s, name))
+      nodes = nodes | NodeSet(key.get(group::TriedOn));
+  return nodes;
+}
+
 // The resources whose failure concerns the group.
 std::vector<std::string> failed_resources(const Subject& s) {
   std::vector<std::string> failed = s.resources;
@@ -275,8 +294,9 @@ bool leave_poor_connectivity(Subject& s) {
         !failover::wanted_online(s.tree, failover::read_group(s.tree, name), s.tree.resources_of(name)))
       continue;
     const std::string why = fmt::format("node '{}' has poor connectivity ({})", s.owner_name(), here.why);
-    const Admission admission =
-        admit(s.now, {MoveKind::connectivity, name, s.group.move_failed_on | NodeSet::of(s.group.owner)});
+    const NodeSet excluded =
+        s.group.move_failed_on | tried_before_retry(s, unit) | NodeSet::of(s.group.owner);
+    const Admission admission = admit(s.now, {MoveKind::connectivity, name, excluded});
     if (!admission) {
       s.wait(fmt::format("{}; the group stays because {}", why, admission.text));
       continue;
@@ -342,17 +362,8 @@ bool forget_failed_move(Subject& s) {
     s.check_after(until_wall_time(since + lifetime_ms, s.now.wall_ms));
     return false;
   }
-  const auto is_pending = [&](const std::string& name) {
-    return derive_group_state(s.tree, name, s.now.members) == GroupState::pending;
-  };
-  // A follower can wait for its leader, and is then still Offline when the leader has started.
-  const auto is_starting = [&](const std::string& follower) {
-    return is_pending(follower) ||
-           (derive_group_state(s.tree, follower, s.now.members) == GroupState::offline &&
-            failover::should_run(s.tree, follower) && !failover::read_group(s.tree, follower).maintenance &&
-            lasting_stop_cause(s.tree, follower, s.now.members).empty());
-  };
-  if (is_pending(s.group.name) || std::ranges::any_of(s.links.followers, is_starting)) {
+  if (derive_group_state(s.tree, s.group.name, s.now.members) == GroupState::pending ||
+      std::ranges::any_of(s.links.followers, [&](const auto& name) { return is_starting(s, name); })) {
     s.check_after(Duration::seconds(1));
     return false;
   }
