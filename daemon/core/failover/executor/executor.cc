@@ -26,7 +26,7 @@ void Executor::wake(Instant at) {
 
 // R4. A proposal from an earlier view can be committed in a later view, so the view alone cannot prove that
 // an owner is gone. A takeover therefore requires the `Joins` value that it saw.
-bool Executor::announced() {
+bool Executor::announced(Instant now) {
   if (announced_) return true;
   if (announcing_) return false;
   const std::string node = node_path(host_.self());
@@ -40,7 +40,7 @@ bool Executor::announced() {
     edit.require_unset(node, node::Joins);
   const uint64_t joins = host_.database().get(node, node::Joins) + 1;
   edit.set(node, node::Joins, joins).set(node, node::JoinedAs, host_.incarnation().value);
-  if (adopted_) forget_old_starts();
+  if (adopted_) recognize_old_failures(now);
   reset_states(edit);
   renew_left(edit, joins);
   if (excused_) excuse(edit, node);
@@ -98,7 +98,7 @@ size_t Executor::evaluate(Instant now) {
     return 0;
   }
   if (!host_.ready() && !(stopping_ && announced_)) return 0;
-  announced();
+  announced(now);
   if (!deleted_.empty()) dirty_groups_.add_all();
   if (dirty_groups_.has_all()) drop_deleted(now);
   if (dirty_groups_.has_all() || !former_claims_.empty())

@@ -142,13 +142,13 @@ class Executor {
   void evaluate_group(const failover::GroupFacts& group, const std::vector<std::string>& names, Instant now);
   bool group_may_run(const failover::GroupFacts& group) const;
   bool at_rest(const GroupRun& run, Instant now) const;
-  bool announced();
+  bool announced(Instant now);
   void ask_for_failover(const failover::GroupFacts& group, const Resources& resources);
   void settle(const std::string& name, Local& local, Instant now);
   void terminate(const std::string& name, Local& local, Instant now);
   bool may_start(const GroupRun& run, const failover::ResourceFacts& resource, Local& local, Instant now);
   bool is_permitted(const GroupRun& run, const std::string& resource, Local& local) const;
-  void forget_old_starts();
+  void recognize_old_failures(Instant now);
   void reset_states(Edit& edit) const;
   bool is_stopping() const;
   void retire_if_replaced(const std::string& name, Local& local, Instant now);

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "core/failover/executor/executor.h"
-#include "core/failover/placement/policy.h"
 #include "model/state/group_state.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 
@@ -26,17 +26,21 @@ void Executor::adopt(const monitor::Handover& handover, Instant now) {
   }
 }
 
-// A monitor reports a failure until the next start, even if the group has stopped since and lost its right
-// to this node. Such a resource must not restart in place (R8).
-void Executor::forget_old_starts() {
-  for (const auto& [group, resources] : failover::index_groups(host_.database())) {
-    if (failover::is_running(host_.database(), group, host_.members())) continue;
-    for (const auto& name : resources) {
-      const auto local = locals_.find(name);
-      if (local == locals_.end() || active(local->second)) continue;
-      local->second.started_here = false;
-      if (resource_state(host_.database(), name) == ResourceState::offline)
-        local->second.machine.forget_failures();
+// A monitor reports a failure until the next start. The database shows whether the previous incarnation has
+// already handled that failure, so that the resource must not restart in place for it (R8).
+void Executor::recognize_old_failures(Instant now) {
+  const Tree& tree = host_.database();
+  for (auto& [name, local] : locals_) {
+    if (active(local)) continue;
+    const ResourceState state = resource_state(tree, name);
+    if (state == ResourceState::offline) {
+      local.started_here = false;
+      local.machine.forget_failures();
+    } else if (state == ResourceState::failed) {
+      settle(name, local, now);
+      const auto facts = failover::read_resource(tree, name);
+      if (!failover::failure_moves_group(tree, failover::read_group(tree, facts.group), facts))
+        local.machine.cancel_restart(now);
     }
   }
 }

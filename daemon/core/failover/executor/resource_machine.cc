@@ -283,6 +283,12 @@ void ResourceMachine::count_failure(const ResourceFacts& facts, Blame blame, Ins
   }
 }
 
+void ResourceMachine::cancel_restart(Instant now) {
+  if (!is<Restarting>()) return;
+  failures_.push_back(now);
+  state_ = Exhausted{};
+}
+
 void ResourceMachine::forget_failures() {
   failures_.clear();
   retries_ = 0;

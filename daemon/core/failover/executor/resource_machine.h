@@ -105,6 +105,8 @@ class ResourceMachine {
   void request_failure();
   // Applies the restart policy to a resource that is Crashed.
   void count_failure(const failover::ResourceFacts& facts, Blame blame, Instant now);
+  // Turns Restarting into Exhausted. The next retry follows after the usual pause.
+  void cancel_restart(Instant now);
   void forget_failures();
   // True if the last failure may have been caused by a disk that does not answer.
   bool may_blame_storage() const;
