@@ -252,7 +252,8 @@ bool find_node_for_start(Subject& s) {
     return failover::is_running(s.tree, name, s.now.members);
   };
   if (std::ranges::any_of(s.links.followers, runs) &&
-      (!s.is_wanted || failover::wanted_resources(s.tree, s.group).empty()))
+      (!s.is_wanted || failover::wanted_resources(s.tree, s.group).empty() ||
+       failover::is_blocked(s.tree, s.group.name, s.now.members)))
     return false;
   const Admission admission = s.admit(MoveKind::start, {});
   const std::string reason =
