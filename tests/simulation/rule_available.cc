@@ -78,6 +78,20 @@ bool AvailableRule::is_last_resort(const Group& group, int node) const {
          });
 }
 
+// The wait has not begun while a required group has failed.
+bool AvailableRule::may_wait_for_dependencies(const Group& group) const {
+  const auto has_failed = [&](const std::string& name) {
+    const Group* required = services_.find(name);
+    return required != nullptr && required->has_failed;
+  };
+  const auto is_awaited = [&](const std::string& name) {
+    const Group* first = services_.find_on(name, group.owner);
+    return first == nullptr || services_.node_of(*first) == 0 || is_undecided(first) || has_failure(*first);
+  };
+  return group.is_wanted && std::ranges::none_of(group.required, has_failed) &&
+         std::ranges::any_of(group.dependencies, is_awaited);
+}
+
 bool AvailableRule::could_run(const Group& group, int node) const {
   if (!services_.permits(group, node) || services_.is_broken(group, node)) return false;
   // A program that works is not stopped for a second attempt on the same node, or for a last resort.
@@ -88,8 +102,10 @@ bool AvailableRule::could_run(const Group& group, int node) const {
         return one.is_service && services_.runs(group, one, group.owner);
       });
     const bool is_in_unit = &services_.root(other) == &services_.root(group);
-    const bool is_displaced = other.apart_from == group.name && other.owner == node;
-    if ((is_in_unit || (is_displaced && other.is_wanted)) && !other.dependencies.empty()) return true;
+    const Group* rival = services_.find(other.apart_from);
+    const bool is_displaced = rival != nullptr && rival->is_wanted &&
+                              &services_.root(*rival) == &services_.root(group) && other.owner == node;
+    if ((is_in_unit || is_displaced) && may_wait_for_dependencies(other)) return true;
     return (is_in_unit || is_displaced) && std::ranges::any_of(other.resources, [&](const Resource& one) {
              return services_.runs(other, one, other.owner);
            });

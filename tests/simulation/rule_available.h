@@ -49,6 +49,7 @@ class AvailableRule {
   bool is_exempt(const Group& group) const;
   bool may_leave_owner(const Group& group) const;
   bool is_last_resort(const Group& group, int node) const;
+  bool may_wait_for_dependencies(const Group& group) const;
   bool could_run(const Group& group, int node) const;
   bool could_take_unit(const Group& group, int node) const;
   Duration time_allowed(const Group& group, const Outage& outage, int node) const;

@@ -44,12 +44,18 @@ bool fail_over(Subject& s, const Admission& admission, const std::string& reason
   return s.start_move(admission, reason);
 }
 
+// The leader of the group, and all its followers.
+std::vector<std::string> unit_of(const Subject& s) {
+  std::vector<std::string> unit{s.now.relations().placed_with(s.group.name)};
+  const auto& followers = s.now.relations().of(unit.front()).followers;
+  unit.insert(unit.end(), followers.begin(), followers.end());
+  return unit;
+}
+
 bool other_member_runs(const Subject& s) {
-  const std::string& leader = s.now.relations().placed_with(s.group.name);
-  const auto runs = [&](const std::string& group) {
+  return std::ranges::any_of(unit_of(s), [&](const std::string& group) {
     return group != s.group.name && failover::is_running(s.tree, group, s.now.members);
-  };
-  return runs(leader) || std::ranges::any_of(s.now.relations().of(leader).followers, runs);
+  });
 }
 
 // True if a move would interrupt a service of this group, or another group that this follower takes along.
@@ -62,32 +68,50 @@ bool still_serves(const Subject& s) {
   return std::ranges::any_of(s.resources, serves) || (!s.links.leader.empty() && other_member_runs(s));
 }
 
+// A move restarts this wait. It has not begun while a required group is down.
+bool waits_for_dependencies(const Subject& s, const std::string& name) {
+  return failover::should_run(s.tree, name) && !failover::is_blocked(s.tree, name, s.now.members) &&
+         !failover::awaited_group(s.tree, failover::read_group(s.tree, name), s.now.members, {},
+                                  s.now.wall_ms)
+              .empty();
+}
+
+// The nodes on which the start of the unit would stop a working group that has ApartFrom.
+NodeSet nodes_of_rivals(const Subject& s) {
+  NodeSet nodes;
+  for (const auto& name : unit_of(s)) {
+    if (failover::wanted_resources(s.tree, failover::read_group(s.tree, name)).empty()) continue;
+    for (const auto& other : s.now.relations().of(name).displaces)
+      if (const NodeId node = s.now.snapshot().node_of(other);
+          !node.is_none() &&
+          (failover::is_running(s.tree, other, s.now.members) || waits_for_dependencies(s, other)))
+        nodes.add(node);
+  }
+  return nodes;
+}
+
 // The nodes on which another attempt would stop a healthy service.
 NodeSet costly_nodes(const Subject& s) {
-  // Each move would restart the wait for Dependencies of a group that it takes along or displaces.
-  const std::string& leader = s.now.relations().placed_with(s.group.name);
   const auto waits = [&](const std::string& name) {
-    return name != s.group.name && !s.tree.get(group_path(name), group::Dependencies).empty() &&
-           failover::should_run(s.tree, name);
+    return name != s.group.name && waits_for_dependencies(s, name);
   };
-  if (still_serves(s) || other_member_runs(s) || waits(leader) ||
-      std::ranges::any_of(s.now.relations().of(leader).followers, waits))
-    return node_ids(s.tree);
-  NodeSet nodes;
-  for (const auto& other : s.links.displaces)
-    if (const NodeId node = s.now.snapshot().node_of(other);
-        !node.is_none() && (failover::is_running(s.tree, other, s.now.members) || waits(other)))
-      nodes.add(node);
-  return nodes;
+  return still_serves(s) || other_member_runs(s) || std::ranges::any_of(unit_of(s), waits)
+             ? node_ids(s.tree)
+             : nodes_of_rivals(s);
 }
 
 // A node with poor connectivity is the last resort. It gets its turn after a timed retry, and only if the
 // attempt stops no service.
-Admission admit_retry(Subject& s, NodeSet excluded) {
+NodeSet too_unhealthy_for_retry(const Subject& s) {
   const std::string& leader = s.now.relations().placed_with(s.group.name);
+  NodeSet nodes;
   for (const NodeId node : s.key.get(group::Retries) == 0 ? s.now.members : s.now.members & costly_nodes(s))
-    if (s.now.snapshot().connectivity(leader, node).severity != 0) excluded.add(node);
-  return s.admit(MoveKind::retry, excluded);
+    if (s.now.snapshot().connectivity(leader, node).severity != 0) nodes.add(node);
+  return nodes;
+}
+
+Admission admit_retry(Subject& s, NodeSet excluded) {
+  return s.admit(MoveKind::retry, excluded | too_unhealthy_for_retry(s));
 }
 
 // A group that waits for its turn or for its leader is still Offline.
@@ -99,13 +123,18 @@ bool is_starting(const Subject& s, const std::string& name) {
           lasting_stop_cause(s.tree, name, s.now.members).empty());
 }
 
-// The nodes that have failed before a retry brought the unit here. Empty once that attempt is over.
-NodeSet tried_before_retry(const Subject& s, const std::vector<std::string>& unit) {
+// The nodes that have failed in this outage, and to which poor connectivity must not send the unit back.
+// A retry finishes its attempt first, and a unit that serves no client does not displace a rival again.
+NodeSet futile_nodes(const Subject& s) {
   NodeSet nodes;
-  for (const auto& name : unit)
-    if (const Tree::Key& key = s.tree.key(group_path(name));
-        NodeSet(key.get(group::RetriedOn)).contains(s.group.owner) && is_starting(s, name))
-      nodes = nodes | NodeSet(key.get(group::TriedOn));
+  for (const auto& name : unit_of(s)) {
+    const Tree::Key& key = s.tree.key(group_path(name));
+    const NodeSet tried(key.get(group::TriedOn));
+    if (NodeSet(key.get(group::RetriedOn)).contains(s.group.owner) && is_starting(s, name))
+      nodes = nodes | tried;
+    else if (!tried.empty() && !still_serves(s) && !other_member_runs(s))
+      nodes = nodes | (tried & nodes_of_rivals(s));
+  }
   return nodes;
 }
 
@@ -150,11 +179,18 @@ NodeSet members_not_ready(const Subject& s) {
 
 // The nodes that are too new to be worth the stop of a working service.
 NodeSet unchecked_nodes(Subject& s) {
+  Duration known_after = readiness_known_after;
+  for (const auto& name : unit_of(s))
+    if (const Tree::Key& key = s.tree.key(group_path(name)); !key.get(group::HealthProgram).empty()) {
+      const auto seconds =
+          static_cast<int64_t>(key.get(group::HealthInterval)) * (connectivity_results_min + 1);
+      known_after = std::max(known_after, std::min(Duration::seconds(seconds), failback_settled_after));
+    }
   NodeSet nodes;
   for (const auto& [node, time] : s.now.available_for)
-    if (time < readiness_known_after && still_serves(s)) {
+    if (time < known_after && still_serves(s)) {
       nodes.add(node);
-      s.check_after(readiness_known_after - time);
+      s.check_after(known_after - time);
     }
   return nodes;
 }
@@ -257,7 +293,10 @@ bool answer_failover_request(Subject& s) {
   const bool is_new = earlier.size() != known;
   if (is_new) s.drop({group::Retries, group::RetriedOn});
   const NodeSet here = NodeSet::of(s.group.owner), tried = is_new ? here : nodes_in(s, group::TriedOn) | here;
-  Admission admission = s.admit(MoveKind::failure, s.key.get(group::Retries) == 0 ? here : tried);
+  // A failover that follows a timed retry is only another attempt, and must not cost more than a retry.
+  const bool follows_retry = !is_new && s.key.get(group::Retries) != 0;
+  Admission admission = s.admit(
+      MoveKind::failure, follows_retry ? tried | too_unhealthy_for_retry(s) | unchecked_nodes(s) : here);
   // The earlier failure has used up the default failovers, and may forbid retries.
   if (!admission && is_new && s.group.failed)
     if (Admission other = admit_retry(s, here)) admission = std::move(other);
@@ -286,16 +325,13 @@ bool leave_poor_connectivity(Subject& s) {
   if (s.owner_key.find(node::ConnectivityProblems) == nullptr || !s.links.leader.empty() ||
       s.owner_leaves() || (s.group.failed && !retry_ban(s).empty()))
     return false;
-  std::vector<std::string> unit{s.group.name};
-  unit.insert(unit.end(), s.links.followers.begin(), s.links.followers.end());
-  for (const auto& name : unit) {
+  for (const auto& name : unit_of(s)) {
     const GroupConnectivity here = s.now.snapshot().own_connectivity(name, s.group.owner);
     if (here.current_severity == 0 || failover::is_blocked(s.tree, name, s.now.members) ||
         !failover::wanted_online(s.tree, failover::read_group(s.tree, name), s.tree.resources_of(name)))
       continue;
     const std::string why = fmt::format("node '{}' has poor connectivity ({})", s.owner_name(), here.why);
-    const NodeSet excluded =
-        s.group.move_failed_on | tried_before_retry(s, unit) | NodeSet::of(s.group.owner);
+    const NodeSet excluded = s.group.move_failed_on | futile_nodes(s) | NodeSet::of(s.group.owner);
     const Admission admission = admit(s.now, {MoveKind::connectivity, name, excluded});
     if (!admission) {
       s.wait(fmt::format("{}; the group stays because {}", why, admission.text));

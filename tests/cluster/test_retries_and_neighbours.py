@@ -1,0 +1,105 @@
+"""Retries and adopted failures leave healthy programs running."""
+import os
+import signal
+
+import pytest
+from hfcluster import Cluster, wait_for
+from test_failed_groups import Programs, stored
+from test_maintenance import begin, restart
+
+pytestmark = pytest.mark.long
+
+HEALTH = "HealthProgram=test ! -e /run/sick"
+QUICK_RETRY = ["RetryPeriodOnFailure=2s"]
+
+
+def await_proven(node, *names):
+    wait_for("no resource is new", lambda: all("Unproven" not in node.json("db", "get", f"resources/{name}") for name in names), 30)
+
+
+def break_everywhere(programs, *names):
+    for node in programs.cluster.nodes:
+        node.sh("touch " + " ".join(f"/run/{name}.broken" for name in names))
+    for pid in [programs.find(name)[1] for name in names]:
+        os.kill(pid, signal.SIGKILL)
+
+
+def await_retries(node, group, count):
+    wait_for(f"{count} timed retries", lambda: int(stored(node, group, "Retries") or 0) >= count, 60)
+
+
+def add_rival(programs, other, node):
+    """Adds the group `web`, which runs apart from `other`."""
+    n1 = programs.cluster.nodes[0]
+    programs.add("web")
+    n1.cli("group", "move", "web", node)
+    n1.cli("group", "set", "web", f"ApartFrom={other}", "PreferredOwners=n1")
+
+
+def expect_undisturbed_rival(programs, failed_group):
+    n1 = programs.cluster.nodes[0]
+    await_retries(n1, failed_group, 3)  # In the first rounds, each node gets one attempt.
+    web = wait_for("the rival runs", lambda: programs.find("web"))
+    await_retries(n1, failed_group, 6)
+    assert programs.find("web") == web
+
+
+def test_retries_on_an_unhealthy_node_leave_a_rival_running():
+    with Cluster(3, journals=True) as c:
+        programs = Programs(c)
+        programs.add("db", HEALTH, "HealthInterval=1", resources={"db": QUICK_RETRY})
+        add_rival(programs, "db", "n3")
+        c.nodes[1].sh("touch /run/sick")
+        await_proven(c.nodes[0], "db", "web")
+        break_everywhere(programs, "db")
+        expect_undisturbed_rival(programs, "db")
+
+
+def test_retries_of_a_leader_leave_the_rival_of_its_follower_running():
+    with Cluster(2, journals=True) as c:
+        programs = Programs(c)
+        programs.add("db", resources={"db": QUICK_RETRY})
+        programs.add("app", "SameNodeAs=db", resources={"app": QUICK_RETRY})
+        add_rival(programs, "app", "n2")
+        await_proven(c.nodes[0], "db", "app", "web")
+        break_everywhere(programs, "db", "app")
+        expect_undisturbed_rival(programs, "db")
+
+
+def test_a_node_that_returns_unhealthy_gets_no_working_service():
+    with Cluster(2, journals=True) as c:
+        n1, n2 = c.nodes
+        programs = Programs(c)
+        programs.add("shop", HEALTH, resources={"db": [], "helper": []})
+        await_proven(n1, "db", "helper")
+        n2.stop()
+        n2.sh("touch /run/sick")
+        break_everywhere(programs, "helper")
+        wait_for("the group has failed", lambda: stored(n1, "shop", "Failed"), 20)
+        database = programs.find("db")
+        n2.start()
+        await_retries(n1, "shop", 1)
+        assert programs.find("db") == database
+
+
+def test_an_adopted_old_failure_does_not_move_a_running_group():
+    with Cluster(2, journals=True) as c:
+        n1, n2 = c.nodes
+        programs = Programs(c)
+        programs.add("shop", resources={"db": [], "base": [], "helper": ["Dependencies=base"]})
+        await_proven(n1, "db", "base", "helper")
+        os.kill(programs.find("helper")[1], signal.SIGKILL)
+        programs.await_nodes(db="n2", helper="n2")
+        n1.cli("resource", "offline", "base", "--yes")
+        n1.cli("group", "move", "shop", "n1")
+        programs.await_nodes(db="n1")
+        database = programs.find("db")
+
+        begin(n1, "5m")
+        restart(n1)
+        n1.start()
+        c.wait_members(c.nodes)
+        n1.cli("node", "maintenance", "n1", "--off")
+        n1.cli("resource", "online", "base")
+        programs.await_nodes(base="n1", helper="n1")
+        assert programs.find("db") == database
