@@ -124,15 +124,19 @@ bool is_starting(const Subject& s, const std::string& name) {
 }
 
 // The nodes that have failed in this outage, and to which poor connectivity must not send the unit back.
-// A retry finishes its attempt first, and a unit that serves no client does not displace a rival again.
+// A retry finishes its attempt first, and a unit that is down does not displace a rival again.
 NodeSet futile_nodes(const Subject& s) {
   NodeSet nodes;
   for (const auto& name : unit_of(s)) {
     const Tree::Key& key = s.tree.key(group_path(name));
     const NodeSet tried(key.get(group::TriedOn));
-    if (NodeSet(key.get(group::RetriedOn)).contains(s.group.owner) && is_starting(s, name))
+    if (tried.empty()) continue;
+    // TriedOn outlasts the recovery of the group.
+    const bool starts = is_starting(s, name);
+    const bool is_down = starts || derive_group_state(s.tree, name, s.now.members) == GroupState::failed;
+    if (starts && NodeSet(key.get(group::RetriedOn)).contains(s.group.owner))
       nodes = nodes | tried;
-    else if (!tried.empty() && !still_serves(s) && !other_member_runs(s))
+    else if (is_down && !still_serves(s) && !other_member_runs(s))
       nodes = nodes | (tried & nodes_of_rivals(s));
   }
   return nodes;
