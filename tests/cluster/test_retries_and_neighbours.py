@@ -103,3 +103,19 @@ def test_an_adopted_old_failure_does_not_move_a_running_group():
         n1.cli("resource", "online", "base")
         programs.await_nodes(base="n1", helper="n1")
         assert programs.find("db") == database
+
+
+def test_a_group_that_fails_on_an_unhealthy_node_leaves_it_in_spite_of_a_rival():
+    with Cluster(2, journals=True) as c:
+        n1, n2 = c.nodes
+        programs = Programs(c)
+        for node in c.nodes:
+            node.sh("mkdir /run/data")
+        programs.add("db", HEALTH, "HealthInterval=1", resources={"db": ["CurrentDirectory=/run/data"]})
+        add_rival(programs, "db", "n2")
+        await_proven(n1, "db", "web")
+        os.kill(programs.find("db")[1], signal.SIGKILL)
+        programs.await_nodes(db="n2", web="n1")
+        n2.sh("touch /run/sick; rmdir /run/data")
+        os.kill(programs.find("db")[1], signal.SIGKILL)
+        programs.await_nodes(db="n1")

@@ -123,21 +123,17 @@ bool is_starting(const Subject& s, const std::string& name) {
           lasting_stop_cause(s.tree, name, s.now.members).empty());
 }
 
-// The nodes that have failed in this outage, and to which poor connectivity must not send the unit back.
-// A retry finishes its attempt first, and a unit that is down does not displace a rival again.
-NodeSet futile_nodes(const Subject& s) {
+// The nodes that failed before a timed retry brought the unit here. Empty unless that attempt is in progress,
+// because an unhealthy node must never keep a unit that runs or has failed.
+NodeSet tried_before_attempt(const Subject& s) {
   NodeSet nodes;
   for (const auto& name : unit_of(s)) {
     const Tree::Key& key = s.tree.key(group_path(name));
-    const NodeSet tried(key.get(group::TriedOn));
-    if (tried.empty()) continue;
-    // TriedOn outlasts the recovery of the group.
-    const bool starts = is_starting(s, name);
-    const bool is_down = starts || derive_group_state(s.tree, name, s.now.members) == GroupState::failed;
-    if (starts && NodeSet(key.get(group::RetriedOn)).contains(s.group.owner))
-      nodes = nodes | tried;
-    else if (is_down && !still_serves(s) && !other_member_runs(s))
-      nodes = nodes | (tried & nodes_of_rivals(s));
+    if (key.get(group::Retries) == 0 || !NodeSet(key.get(group::RetriedOn)).contains(s.group.owner)) continue;
+    const auto runs = [&](const auto& member) { return failover::is_running(s.tree, member, s.now.members); };
+    if (derive_group_state(s.tree, name, s.now.members) == GroupState::pending ||
+        (is_starting(s, name) && std::ranges::none_of(unit_of(s), runs)))
+      nodes = nodes | NodeSet(key.get(group::TriedOn));
   }
   return nodes;
 }
@@ -335,7 +331,7 @@ bool leave_poor_connectivity(Subject& s) {
         !failover::wanted_online(s.tree, failover::read_group(s.tree, name), s.tree.resources_of(name)))
       continue;
     const std::string why = fmt::format("node '{}' has poor connectivity ({})", s.owner_name(), here.why);
-    const NodeSet excluded = s.group.move_failed_on | futile_nodes(s) | NodeSet::of(s.group.owner);
+    const NodeSet excluded = s.group.move_failed_on | tried_before_attempt(s) | NodeSet::of(s.group.owner);
     const Admission admission = admit(s.now, {MoveKind::connectivity, name, excluded});
     if (!admission) {
       s.wait(fmt::format("{}; the group stays because {}", why, admission.text));
