@@ -7,6 +7,7 @@ import pathlib
 import subprocess
 
 from hfcluster import Cluster, Node, run, wait_for
+from scenario import await_proven
 from unpacked import Unpacked
 
 HERE = "10.99.1.254"  # the switch
@@ -50,7 +51,7 @@ def add_groups(node: Node, *names: str) -> None:
         node.cli("resource", "create", name, "--group", name, "--type", "generic-program", "CommandLine=/bin/sleep 1000000", "RestartAction=0",
                  "RetryPeriodOnFailure=never")
         node.cli("group", "online", name)
-    wait_for("the resources count as proven", lambda: not any("Unproven" in key for key in node.json("db", "export").values()), 60, every=0.5)
+    await_proven(node, *names)
 
 
 def warning_codes(node: Node) -> set[str]:

@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from hfcluster import BUILD, Cluster, Prober, wait_for
-from scenario import PORT, make_group
+from scenario import PORT, await_proven, make_group
 
 MISTAKES = {
     "physical-disk": ["Device=naa.60014050000000000000000000000bad"],
@@ -111,7 +111,7 @@ def test_a_cancelled_move_waits_for_the_working_part_of_a_failed_group(web):
     slow.chmod(0o755)
     n1.cli("resource", "create", "slow", "--group", "web", "--type", "script", f"Script={slow}")
     n1.cli("group", "online", "web")
-    wait_for("the new resources are proven", lambda: "Unproven" not in n1.cli("db", "export").stdout, 60)
+    await_proven(n1, "app", "slow")
     n1.sh("rm /srv/licence /srv/up; touch /srv/block")
     wait_for("the group has failed", lambda: resource(n1, "app")["state_text"] == "Failed" and "failed on 'n1'" in n1.cli("group", "list").stdout)
     with ThreadPoolExecutor() as pool:

@@ -5,6 +5,7 @@ import signal
 import pytest
 from broken_clusters import state_of
 from hfcluster import run, wait_for
+from scenario import await_proven
 from witnesses import WitnessCluster, set_witnesses
 
 pytestmark = pytest.mark.long
@@ -61,7 +62,7 @@ def test_each_node_on_which_the_service_has_failed_is_no_standby():
         program.write_text(f"#!/bin/sh\nip address | grep -q {c.nodes[2].address['a']}/ && exec sleep 100000\n")
         program.chmod(0o755)
         node.cli("resource", "set", "app", f"CommandLine={program}")
-        wait_for("the resource is no longer new", lambda: "Unproven" not in node.cli("db", "get", "resources/app").stdout, 60)
+        await_proven(node, "app")
         os.kill(next(int(pid) for pid in run("ip", "netns", "pids", node.ns).stdout.split()
                      if run("ps", "-o", "comm=", "-p", pid, check=False).stdout.strip() == "sleep"), signal.SIGKILL)
         wait_for("the service reaches n3", lambda: c.group_online("app", node) == "n3", 60)

@@ -4,6 +4,7 @@ import signal
 
 import pytest
 from hfcluster import Cluster, wait_for
+from scenario import await_proven
 from test_failed_groups import Programs, stored
 from test_maintenance import begin, restart
 
@@ -11,10 +12,6 @@ pytestmark = pytest.mark.long
 
 HEALTH = "HealthProgram=test ! -e /run/sick"
 QUICK_RETRY = ["RetryPeriodOnFailure=2s"]
-
-
-def await_proven(node, *names):
-    wait_for("no resource is new", lambda: all("Unproven" not in node.json("db", "get", f"resources/{name}") for name in names), 30)
 
 
 def break_everywhere(programs, *names):
