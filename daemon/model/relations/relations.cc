@@ -92,4 +92,11 @@ const std::string& Relations::placed_with(const std::string& group) const {
   return leader.empty() ? group : leader;
 }
 
+std::vector<std::string> Relations::unit_of(const std::string& group) const {
+  const std::string& leader = placed_with(group);
+  std::vector<std::string> unit = of(leader).followers;
+  unit.insert(unit.begin(), leader);
+  return unit;
+}
+
 }  // namespace holdfast::core::failover

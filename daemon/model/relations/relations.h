@@ -43,6 +43,8 @@ class Relations {
   const GroupLinks& of(std::string_view group) const;
   // Returns the leader of the group, or else the group.
   const std::string& placed_with(const std::string& group) const;
+  // Returns that leader, and then all its followers.
+  std::vector<std::string> unit_of(const std::string& group) const;
 
  private:
   void add(const Tree& tree, const std::string& name, const Tree::Key& key);

@@ -72,8 +72,7 @@ std::optional<Admission> refused_by_unit(const Situation& now, const Move& move,
 
 // Each move restarts the wait of a group for its Dependencies.
 std::string dependency_problem(const Situation& now, const GroupFacts& leader) {
-  std::vector<std::string> unit = now.relations().of(leader.name).followers;
-  unit.push_back(leader.name);
+  std::vector<std::string> unit = now.relations().unit_of(leader.name);
   std::set<std::string> seen(unit.begin(), unit.end());
   for (size_t i = 0; i < unit.size(); ++i)
     for (const auto& dependent : now.relations().of(unit[i]).dependents)
@@ -97,9 +96,7 @@ std::string follower_problem(const Situation& now, const Move& move, const Group
   const auto is_disturbed = [&](const std::string& name) {
     return name != move.group && failover::takes_room(now.tree, name, now.members);
   };
-  if (!is_disturbed(leader.name) &&
-      std::ranges::none_of(now.relations().of(leader.name).followers, is_disturbed))
-    return {};
+  if (std::ranges::none_of(now.relations().unit_of(leader.name), is_disturbed)) return {};
   return fmt::format("group '{}' has never been online, so it does not move group '{}' (SameNodeAs)",
                      move.group, leader.name);
 }
@@ -218,6 +215,8 @@ Admission choose_node(const Situation& now, const Move& move, const GroupFacts& 
                                 ? failover::recent_failures(now.tree, moved.name, now.wall_ms)
                                 : NodeSet();
   for (auto& node : question.nodes) {
+    if (const auto why = move.unsuitable.find(node.id); why != move.unsuitable.end() && node.fitness.ok())
+      node.fitness = {Unfit::unsuitable, why->second};
     const bool is_optional = is_kind(move, {retry, follower_room, separation, failback});
     if (!node.fitness.ok() || !(is_optional || failed_on.contains(node.id))) continue;
     Duration recheck = ask_again_after.value_or(failback_recheck_after);

@@ -2,6 +2,7 @@
 // followers (SameNodeAs) form a unit, and the leader is placed for all of them.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "core/failover/placement/situation.h"
@@ -25,12 +26,16 @@ enum class MoveKind : uint8_t {
   failback,
 };
 
+// Nodes that a move must not choose, each with the reason as a predicate of that node.
+using UnsuitableNodes = std::map<NodeId, std::string>;
+
 struct Move {
   MoveKind kind;
-  std::string group;  // The group that causes the move.
-  NodeSet excluded = {};
-  NodeId to = {};  // If none, placement chooses the node.
+  std::string group;      // The group that causes the move.
+  NodeSet excluded = {};  // The owner if the group must leave it, and the nodes that were tried before.
+  NodeId to = {};         // If none, placement chooses the node.
   bool is_forced = false;
+  UnsuitableNodes unsuitable = {};
 };
 
 struct Admission {

@@ -176,9 +176,6 @@ PlacementQuestion PlacementSnapshot::question(const std::string& group,
     const GroupConnectivity reported = connectivity(group, node.id);
     node.connectivity = reported.severity;
     if (reported.severity != 0) node.connectivity_text = reported.why;
-    // A retry also excludes an unhealthy node that it has not tried.
-    if (node.fitness.unfit == Unfit::excluded && node.id != q.owner && reported.severity != 0)
-      node.fitness.detail = node.penalty_text();
     const bool is_better = reported.confirmed && node.out_of_reach.empty() &&
                            own_connectivity(unhealthy, node.id).severity < own_severity &&
                            (options.follower.empty() || reported.severity < unit_severity);

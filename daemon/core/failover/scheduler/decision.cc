@@ -49,8 +49,8 @@ Subject::Subject(const Situation& situation, const std::string& name)
   decision.group = name;
 }
 
-Admission Subject::admit(MoveKind kind, NodeSet excluded, NodeId to) {
-  Admission admission = core::admit(now, {kind, group.name, excluded, to});
+Admission Subject::admit(MoveKind kind, NodeSet excluded, NodeId to, UnsuitableNodes unsuitable) {
+  Admission admission = core::admit(now, {kind, group.name, excluded, to, false, std::move(unsuitable)});
   wait();
   if (admission.ask_again_after) check_after(*admission.ask_again_after);
   return admission;

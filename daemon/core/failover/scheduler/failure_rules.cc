@@ -44,12 +44,8 @@ bool fail_over(Subject& s, const Admission& admission, const std::string& reason
   return s.start_move(admission, reason);
 }
 
-// The leader of the group, and all its followers.
 std::vector<std::string> unit_of(const Subject& s) {
-  std::vector<std::string> unit{s.now.relations().placed_with(s.group.name)};
-  const auto& followers = s.now.relations().of(unit.front()).followers;
-  unit.insert(unit.end(), followers.begin(), followers.end());
-  return unit;
+  return s.now.relations().unit_of(s.group.name);
 }
 
 bool other_member_runs(const Subject& s) {
@@ -101,17 +97,17 @@ NodeSet costly_nodes(const Subject& s) {
 }
 
 // A node with poor connectivity is the last resort. It gets its turn after a timed retry, and only if the
-// attempt stops no service.
-NodeSet too_unhealthy_for_retry(const Subject& s) {
+// attempt stops no service. Returns these nodes in addition to `nodes`.
+UnsuitableNodes too_unhealthy_for_retry(const Subject& s, UnsuitableNodes nodes) {
   const std::string& leader = s.now.relations().placed_with(s.group.name);
-  NodeSet nodes;
   for (const NodeId node : s.key.get(group::Retries) == 0 ? s.now.members : s.now.members & costly_nodes(s))
-    if (s.now.snapshot().connectivity(leader, node).severity != 0) nodes.add(node);
+    if (const GroupConnectivity there = s.now.snapshot().connectivity(leader, node); there.severity != 0)
+      nodes[node] = fmt::format("has poor connectivity ({})", there.why);
   return nodes;
 }
 
-Admission admit_retry(Subject& s, NodeSet excluded) {
-  return s.admit(MoveKind::retry, excluded | too_unhealthy_for_retry(s));
+Admission admit_retry(Subject& s, NodeSet excluded, UnsuitableNodes unsuitable = {}) {
+  return s.admit(MoveKind::retry, excluded, {}, too_unhealthy_for_retry(s, std::move(unsuitable)));
 }
 
 // A group that waits for its turn or for its leader is still Offline.
@@ -178,7 +174,7 @@ NodeSet members_not_ready(const Subject& s) {
 }
 
 // The nodes that are too new to be worth the stop of a working service.
-NodeSet unchecked_nodes(Subject& s) {
+UnsuitableNodes unchecked_nodes(Subject& s) {
   Duration known_after = readiness_known_after;
   for (const auto& name : unit_of(s))
     if (const Tree::Key& key = s.tree.key(group_path(name)); !key.get(group::HealthProgram).empty()) {
@@ -186,10 +182,10 @@ NodeSet unchecked_nodes(Subject& s) {
           static_cast<int64_t>(key.get(group::HealthInterval)) * (connectivity_results_min + 1);
       known_after = std::max(known_after, std::min(Duration::seconds(seconds), failback_settled_after));
     }
-  NodeSet nodes;
+  UnsuitableNodes nodes;
   for (const auto& [node, time] : s.now.available_for)
     if (time < known_after && still_serves(s)) {
-      nodes.add(node);
+      nodes[node] = "has only just become available, and has not finished its checks";
       s.check_after(known_after - time);
     }
   return nodes;
@@ -295,8 +291,9 @@ bool answer_failover_request(Subject& s) {
   const NodeSet here = NodeSet::of(s.group.owner), tried = is_new ? here : nodes_in(s, group::TriedOn) | here;
   // A failover that follows a timed retry is only another attempt, and must not cost more than a retry.
   const bool follows_retry = !is_new && s.key.get(group::Retries) != 0;
-  Admission admission = s.admit(
-      MoveKind::failure, follows_retry ? tried | too_unhealthy_for_retry(s) | unchecked_nodes(s) : here);
+  Admission admission =
+      follows_retry ? s.admit(MoveKind::failure, tried, {}, too_unhealthy_for_retry(s, unchecked_nodes(s)))
+                    : s.admit(MoveKind::failure, here);
   // The earlier failure has used up the default failovers, and may forbid retries.
   if (!admission && is_new && s.group.failed)
     if (Admission other = admit_retry(s, here)) admission = std::move(other);
@@ -325,13 +322,15 @@ bool leave_poor_connectivity(Subject& s) {
   if (s.owner_key.find(node::ConnectivityProblems) == nullptr || !s.links.leader.empty() ||
       s.owner_leaves() || (s.group.failed && !retry_ban(s).empty()))
     return false;
+  NodeSet excluded;
   for (const auto& name : unit_of(s)) {
     const GroupConnectivity here = s.now.snapshot().own_connectivity(name, s.group.owner);
     if (here.current_severity == 0 || failover::is_blocked(s.tree, name, s.now.members) ||
         !failover::wanted_online(s.tree, failover::read_group(s.tree, name), s.tree.resources_of(name)))
       continue;
     const std::string why = fmt::format("node '{}' has poor connectivity ({})", s.owner_name(), here.why);
-    const NodeSet excluded = s.group.move_failed_on | tried_before_attempt(s) | NodeSet::of(s.group.owner);
+    if (excluded.empty())
+      excluded = s.group.move_failed_on | tried_before_attempt(s) | NodeSet::of(s.group.owner);
     const Admission admission = admit(s.now, {MoveKind::connectivity, name, excluded});
     if (!admission) {
       s.wait(fmt::format("{}; the group stays because {}", why, admission.text));
@@ -359,7 +358,7 @@ bool retry(Subject& s) {
   if (((awaited & here) - members_not_ready(s)) == here)
     return retry_in_place(s, fmt::format(": node '{}' is ready for the group again", s.owner_name()));
   if (const Admission admission =
-          admit_retry(s, (node_ids(s.tree) - awaited) | tried | here | unchecked_nodes(s))) {
+          admit_retry(s, (node_ids(s.tree) - awaited) | tried | here, unchecked_nodes(s))) {
     // The node counts as tried even if another group of the unit fails there first.
     set_nodes(s, group::TriedOn, tried | NodeSet::of(admission.to));
     set_nodes(s, group::RetriedOn, nodes_in(s, group::RetriedOn) | NodeSet::of(admission.to));

@@ -12,7 +12,7 @@ namespace holdfast::core::rules {
 struct Subject {
   Subject(const Situation& situation, const std::string& name);
 
-  Admission admit(MoveKind kind, NodeSet excluded = {}, NodeId to = {});
+  Admission admit(MoveKind kind, NodeSet excluded = {}, NodeId to = {}, UnsuitableNodes unsuitable = {});
   // The group is not at rest, for this reason if it is not empty.
   void wait(std::string reason = {});
   void check_after(Duration time);
