@@ -7,6 +7,7 @@
 #include "simulation/administrator.h"
 #include "simulation/history.h"
 #include "simulation/rule_available.h"
+#include "simulation/rule_reachable.h"
 #include "simulation/rule_truthful.h"
 #include "simulation/rule_undisturbed.h"
 
@@ -172,6 +173,7 @@ class MixedHistory final : public Driver {
     check_circles();
     const bool is_whole = has_quorum() && !world_.damaged() && is_one_view();
     available_.observe(is_whole);
+    reachable_.observe(is_whole);
     failback_.observe(is_whole && !undisturbed_.has_connectivity_problems());
     if (in_storm_) failback_.cancel_all();
   }
@@ -220,6 +222,7 @@ class MixedHistory final : public Driver {
 
   void begin_event(bool is_fault) {
     observe();
+    undisturbed_.forget_stops();
     ++phase_.events;
     phase_.has_fault = phase_.has_fault || is_fault;
     phase_.preview.reset();
@@ -423,7 +426,9 @@ class MixedHistory final : public Driver {
       return now() - quiet_since_ >= quiet && now() >= disturbed_until_;
     };
     const Instant end = now() + rest_max;
-    const auto is_waiting = [&] { return is_sound() && now() < end && available_.is_waiting(); };
+    const auto is_waiting = [&] {
+      return is_sound() && now() < end && (available_.is_waiting() || reachable_.is_waiting());
+    };
     bool rests = false;
     do {
       while (is_waiting()) run(tick);
@@ -462,6 +467,7 @@ class MixedHistory final : public Driver {
         else
           world_.machine(id).cannot_start.erase(name);
       }
+    undisturbed_.forget_stops();
     if (phase_.events != 0) phase_.has_fault = true;
     phase_.preview.reset();
   }
@@ -563,6 +569,7 @@ class MixedHistory final : public Driver {
     if (!in_storm_ && play_local_fault(verb, number, step)) return;
     // The rules cannot tell what any other fault may cause.
     if (verb != "power-switch" && step != "gateway up") begin_storm();
+    if (verb == "gateway") reachable_.set_gateway(step == "gateway up");
     if (verb == "admin") return administrator_.act(static_cast<uint64_t>(number));
     (void)world_.act(step);
   }
@@ -591,6 +598,7 @@ class MixedHistory final : public Driver {
   FailbackRule failback_{world_, services_, report_};
   UndisturbedRule undisturbed_{world_, services_, report_};
   AvailableRule available_{world_, services_, undisturbed_, report_};
+  ReachableRule reachable_{world_, services_, undisturbed_, report_};
   TruthfulRule truthful_{world_, services_, report_};
   Administrator administrator_{world_};
   Phase phase_;

@@ -23,15 +23,15 @@ bool has_retry_period(const Services::Group& group) {
   return std::ranges::all_of(group.resources, [](const Resource& one) { return one.retry_ms.has_value(); });
 }
 
-// True if the rules cannot tell where the group and its related groups must run.
-bool is_undecided(const Services::Group* group) {
-  return group->is_exempt || group->has_timed_veto();
+// True if a group that lists this group in its Dependencies may have to wait.
+bool may_be_awaited(const Services& services, const Services::Group& group) {
+  return services.node_of(group) == 0 || group.is_undecided() || has_failure(group);
 }
 
 }  // namespace
 
 bool AvailableRule::is_exempt(const Group& group) const {
-  if (std::ranges::any_of(services_.related(group), is_undecided)) return true;
+  if (std::ranges::any_of(services_.related(group), &Group::is_undecided)) return true;
   // A failed stop of any group can keep a node in its shutdown, during which it starts nothing.
   if (services_.is_stopping(group.owner) && services_.is_up(group.owner) &&
       std::ranges::any_of(services_.groups(), [](const auto& entry) { return entry.second.is_exempt; }))
@@ -86,7 +86,7 @@ bool AvailableRule::may_wait_for_dependencies(const Group& group) const {
   };
   const auto is_awaited = [&](const std::string& name) {
     const Group* first = services_.find_on(name, group.owner);
-    return first == nullptr || services_.node_of(*first) == 0 || is_undecided(first) || has_failure(*first);
+    return first == nullptr || may_be_awaited(services_, *first);
   };
   return group.is_wanted && std::ranges::none_of(group.required, has_failed) &&
          std::ranges::any_of(group.dependencies, is_awaited);
@@ -157,11 +157,27 @@ Duration AvailableRule::time_allowed(const Group& group, const Outage& outage, i
   // A failure soon after a recovery continues the earlier pauses.
   Duration retry = Duration::seconds(int64_t{60} << std::min<uint64_t>(group.retries, 6));
   if (has_retry_period(group)) retry = {};
-  for (const Resource& resource : group.resources)
+  const auto earlier = earlier_outages_.find(group.name);
+  for (const Resource& resource : group.resources) {
     retry =
         std::max(retry, resource.retry_ms ? Duration::milliseconds(static_cast<int64_t>(*resource.retry_ms))
                                           : world_.time().now() - outage.since);
+    // The owner counts the retries of such a resource, and does not store their number.
+    if (resource.restart_action == 1 && !resource.retry_ms && earlier != earlier_outages_.end())
+      retry = std::max(retry, earlier->second.longest * 2);
+  }
   return time + retry;
+}
+
+void AvailableRule::end_outage(const std::string& group) {
+  const Instant now = world_.time().now();
+  if (const auto outage = outages_.extract(group); !outage.empty()) {
+    EarlierOutages& earlier = earlier_outages_[group];
+    earlier = {std::max(earlier.longest, now - outage.mapped().since), now};
+  } else if (const auto earlier = earlier_outages_.find(group);
+             earlier != earlier_outages_.end() && now - earlier->second.last_end > core::proven_after) {
+    earlier_outages_.erase(earlier);
+  }
 }
 
 // After its own failure, a group waits for its Dependencies again, because their absence may be the cause.
@@ -214,7 +230,7 @@ void AvailableRule::observe(bool applies) {
         running_since_.erase(name);
       else if (now - running_since_.try_emplace(name, now).first->second > core::start_confirmed_after * 2)
         has_run_.insert(name);
-      outages_.erase(name);
+      end_outage(name);
       continue;
     }
     running_since_.erase(name);
@@ -265,7 +281,7 @@ bool FailbackRule::could_fail_back(const Group& group, int node) const {
   constexpr uint64_t failbacks_max = 3;
   if (services_.node_of(group) == 0 || group.failbacks >= failbacks_max || services_.is_paused(node) ||
       group.is_outside_failback_window || services_.was_quarantined(node) ||
-      std::ranges::any_of(services_.related(group), is_undecided))
+      std::ranges::any_of(services_.related(group), &Group::is_undecided))
     return false;
   // A group with PreferApartFrom stays until its neighbour is online, which maintenance can postpone.
   if (const Group* avoided = services_.find(group.avoids);
@@ -276,8 +292,7 @@ bool FailbackRule::could_fail_back(const Group& group, int node) const {
     const Group& other = entry.second;
     const auto is_awaited = [&](const std::string& name) {
       const Group* first = services_.find_on(name, other.owner);
-      return first != nullptr &&
-             (services_.node_of(*first) == 0 || is_undecided(first) || has_failure(*first));
+      return first != nullptr && may_be_awaited(services_, *first);
     };
     if (&services_.root(other) == &group)
       return services_.permits(other, node) && !services_.is_broken(other, node) && !has_failure(other) &&

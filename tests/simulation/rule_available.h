@@ -40,6 +40,11 @@ class AvailableRule {
     bool is_reported = false;
     uint64_t attempts = 0;  // failovers and retries
   };
+  // The outages of a group since it last ran long enough to reset its retry pauses.
+  struct EarlierOutages {
+    Duration longest;
+    Instant last_end;
+  };
   struct Remedy {
     int node = 0;
     std::string resource;  // Set if only a part of the group could run.
@@ -53,6 +58,7 @@ class AvailableRule {
   bool could_run(const Group& group, int node) const;
   bool could_take_unit(const Group& group, int node) const;
   Duration time_allowed(const Group& group, const Outage& outage, int node) const;
+  void end_outage(const std::string& group);
   void allow_repeated_wait(const Group& group, Outage& outage) const;
   Duration retry_delay_by_clocks(const Outage& outage) const;
   std::string kind_of_failure(const Group& group, const Outage& outage, int node) const;
@@ -63,6 +69,7 @@ class AvailableRule {
   const UndisturbedRule& faults_;
   const ReportViolation report_;
   std::map<std::string, Outage> outages_;
+  std::map<std::string, EarlierOutages> earlier_outages_;
   std::map<std::string, Instant> running_since_;
   std::set<std::string> has_run_;
 };

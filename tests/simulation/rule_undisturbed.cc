@@ -16,6 +16,10 @@ bool names(const std::set<std::string>& list, const std::string& name) {
 
 }  // namespace
 
+bool UndisturbedRule::is_unrepaired(const std::map<int, Instant>& until, int node) {
+  return until.contains(node) && until.at(node) == Instant::infinite();
+}
+
 Instant UndisturbedRule::end_of(bool fails) const {
   return fails ? Instant::infinite() : world_.time().now() + damping_max;
 }
@@ -161,12 +165,26 @@ std::string UndisturbedRule::kind_of_stop(const Group& group) const {
 
 void UndisturbedRule::check_stop(const Group& group, const Resource& resource, int node) {
   if (causes.is_planned) check_stop_order(group, node);
+  count_stop(group, resource);
   add_expired_agents(group, resource);
   if (!causes.nodes.contains(node) && !is_concerned(resource)) expect_whole_restart(group, node);
   if (causes.nodes.contains(node) || is_concerned(&group) || is_concerned(resource)) return;
   // The stops that follow from this one would repeat the report.
   causes.is_everywhere = true;
   report_("Undisturbed: " + kind_of_stop(group), fmt::format("{} on node {}", resource.name, node));
+}
+
+// A failed group may visit each node, but its timed retries must not stop a working program again and again.
+void UndisturbedRule::count_stop(const Group& group, const Resource& resource) {
+  uint64_t generations = 0;
+  for (const Group* other : services_.related(group))
+    if (const Group* rival = services_.find(other->apart_from)) generations += rival->generation;
+  Stops& stops = stops_[resource.name];
+  // A retry on the same node stops the groups that have ApartFrom, like any start.
+  if (std::exchange(stops.rival_generations, generations) == generations && generations != 0) return;
+  if (++stops.count == 2 * world_.nodes() + 2)
+    report_("Undisturbed: a working program stops again and again",
+            fmt::format("{} of group {}", resource.name, group.name));
 }
 
 void UndisturbedRule::check_stop_order(const Group& group, int node) {

@@ -37,10 +37,16 @@ class UndisturbedRule {
   // The checks of a node count as failed for some time after its repair.
   void set_unhealthy(int node, bool fails) { unhealthy_until_[node] = end_of(fails); }
   void set_unreachable(int node, bool fails) { unreachable_until_[node] = end_of(fails); }
+  // These two are false as soon as the node is repaired.
+  bool is_unhealthy(int node) const { return is_unrepaired(unhealthy_until_, node); }
+  bool is_unreachable(int node) const { return is_unrepaired(unreachable_until_, node); }
   bool has_connectivity_problems() const;
   bool fails_connectivity_check(const Services::Group& group, int node) const;
   // True if a failed check would move the group away from the node.
   bool has_poor_connectivity(const Services::Group& group, int node) const;
+
+  // Call it for each command, fault and repair. A new event excuses a few more stops of each program.
+  void forget_stops() { stops_.clear(); }
 
   // Call it regularly, and after each start and stop.
   void observe();
@@ -50,7 +56,12 @@ class UndisturbedRule {
  private:
   using Group = Services::Group;
   using Resource = Services::Resource;
+  struct Stops {
+    int count = 0;
+    uint64_t rival_generations = 0;  // The sum at the last stop. It grows when a rival moves.
+  };
 
+  static bool is_unrepaired(const std::map<int, Instant>& until, int node);
   Instant end_of(bool fails) const;
   bool was_running(const Resource& resource) const;
   bool was_running(const Group& group, int node) const;
@@ -65,6 +76,7 @@ class UndisturbedRule {
   void add_expired_agents(const Group& group, const Resource& resource);
   std::string kind_of_stop(const Group& group) const;
   void check_stop(const Group& group, const Resource& resource, int node);
+  void count_stop(const Group& group, const Resource& resource);
   void check_stop_order(const Group& group, int node);
   void expect_whole_restart(const Group& group, int node);
   void check_requirements(const Group& group, int node) const;
@@ -75,6 +87,7 @@ class UndisturbedRule {
   const ReportViolation report_;
   std::map<std::string, std::set<int>> seen_;  // The nodes of each program at the last observation.
   std::set<std::string> has_run_;
+  std::map<std::string, Stops> stops_;  // of each program since the last event
   std::map<int, Instant> unhealthy_until_, unreachable_until_;
 };
 

@@ -17,6 +17,12 @@ std::optional<uint64_t> number_if_set(const core::Tree::Key& key, std::string_vi
   return key.find(name) == nullptr ? std::nullopt : std::optional(key.number(name));
 }
 
+std::set<int> nodes_in(const core::Tree::Key& key, std::string_view name) {
+  std::set<int> nodes;
+  for (const NodeId node : NodeSet(key.number(name))) nodes.insert(static_cast<int>(node.value));
+  return nodes;
+}
+
 void add_providers(const core::Tree& tree, const std::string& resource, std::set<std::string>* providers) {
   for (const auto& name : tree.list(core::resource_path(resource), "Dependencies"))
     if (providers->insert(name).second) add_providers(tree, name, providers);
@@ -120,12 +126,10 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
       key.text("Reason").starts_with(fmt::format("node 'n{}' has group ", key.number("PreviousOwner"))))
     group.driven_from = static_cast<int>(key.number("PreviousOwner"));
   group.failovers = key.number("FailoverCount");
-  for (const NodeId node : NodeSet(key.number("FailedOn")))
-    group.failed_on.insert(static_cast<int>(node.value));
-  for (const NodeId node : NodeSet(key.number("TriedOn")))
-    group.tried_on.insert(static_cast<int>(node.value));
-  for (const NodeId node : NodeSet(key.number("RetriedOn")))
-    group.retried_on.insert(static_cast<int>(node.value));
+  group.failed_on = nodes_in(key, "FailedOn");
+  group.tried_on = nodes_in(key, "TriedOn");
+  group.move_failed_on = nodes_in(key, "MoveFailedOn");
+  group.retried_on = nodes_in(key, "RetriedOn");
   group.generation = facts.generation;
   group.retries = key.number("Retries");
   group.failbacks = key.number("FailbackCount");

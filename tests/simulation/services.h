@@ -54,8 +54,9 @@ class Services {
     int owner = 0;
     int driven_from = 0;  // the previous owner, if a failed resource or ApartFrom caused the last move
     uint64_t generation = 0, failovers = 0, failbacks = 0, retries = 0;
-    std::set<int> failed_on;   // A relation does not move the group back to these nodes.
-    std::set<int> tried_on;    // The failed resource has failed on these nodes too.
+    std::set<int> failed_on;       // A relation does not move the group back to these nodes.
+    std::set<int> tried_on;        // The failed resource has failed on these nodes too.
+    std::set<int> move_failed_on;  // A planned move to these nodes has failed recently.
     std::set<int> retried_on;  // A return of these nodes causes no further retry before the next timed retry.
     bool has_failed = false, is_moving = false, may_return = false;
     // Maintenance, a failed stop, a repair or AwaitReset may rightly keep the group where it is.
@@ -63,6 +64,8 @@ class Services {
 
     bool is_instance() const { return name != definition; }
     bool has_timed_veto() const { return std::ranges::any_of(resources, &Resource::has_timed_veto); }
+    // True if the rules cannot tell where the group and its related groups must run.
+    bool is_undecided() const { return is_exempt || has_timed_veto(); }
   };
 
   explicit Services(World& world) : world_(world) {}
