@@ -59,6 +59,7 @@ void Executor::monitor_died(const MonitorDied& death, Instant now) {
     Machine& machine = local.machine;
     if (local.monitor != death.monitor || machine.is<Machine::Orphaned>()) continue;
     local.order = 0;
+    machine.note_uptime(now);
     const bool is_own = death.monitor == "resource/" + name;
     const bool cannot_start = !ran && !death.asked && local.wanted && !death.monitor.empty();
     if (death.unswept && active(local)) {

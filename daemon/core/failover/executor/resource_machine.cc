@@ -75,6 +75,7 @@ void ResourceMachine::on_order(monitor::Order::Action action, const ResourceFact
   const Instant limit = now + facts.pending_timeout + report_slack;
   HOLDFAST_ASSERT(!is<Orphaned>());  // R7
   HOLDFAST_ASSERT(is_active() == (action != monitor::Order::ONLINE));
+  note_uptime(now);
   if (action == monitor::Order::ONLINE) {
     if (is<Exhausted>()) ++retries_;
     error_ = ErrorCode::ok;
@@ -97,7 +98,7 @@ void ResourceMachine::on_report(const monitor::Report& report, const ResourceFac
                                      : "the resource is no longer suspended"});
   if (!is_active()) return;
   if (report.error() != 0 && !has_failed()) error_ = static_cast<ErrorCode>(report.error());
-  if (is<Online>() && now - online_since_ >= proven_after) retries_ = 0;
+  note_uptime(now);
   switch (report.state()) {
     case monitor::ONLINE:
       return on_online(report, suspension_changed && report.published().empty(), now);
@@ -227,6 +228,10 @@ void ResourceMachine::adopt(const monitor::Report& report, const ResourceFacts& 
   }
 }
 
+void ResourceMachine::note_uptime(Instant now) {
+  if (is<Online>() && now - online_since_ >= proven_after) retries_ = 0;
+}
+
 void ResourceMachine::on_monitor_died(bool is_cause, const std::string& why, Instant restart_at) {
   const bool was_running = is<Starting, Online>() || (is<Stopping>() && has_failed());
   published_.clear();
@@ -285,7 +290,7 @@ void ResourceMachine::count_failure(const ResourceFacts& facts, Blame blame, Ins
 
 void ResourceMachine::cancel_restart(Instant now) {
   if (!is<Restarting>()) return;
-  failures_.push_back(now);
+  if (failures_.empty()) failures_.push_back(now);  // The pause counts from the last failure.
   state_ = Exhausted{};
 }
 

@@ -95,6 +95,8 @@ class ResourceMachine {
   bool on_deadline(Instant now);
   // Takes the state from a monitor of the previous incarnation.
   void adopt(const monitor::Report& report, const failover::ResourceFacts& facts, Instant now);
+  // Resets the pauses between retries if the resource has run long enough. Orders and reports do this too.
+  void note_uptime(Instant now);
   // The monitor has exited with the resource, or cannot start. That counts only if the resource `is_cause`.
   void on_monitor_died(bool is_cause, const std::string& why, Instant restart_at);
   void on_orphaned(const std::string& what, bool is_unexamined);

@@ -53,6 +53,18 @@ TEST_F(OneResource, RestartsUpToItsThresholdWithinThePeriod) {
   EXPECT_TRUE(machine.is<M::Exhausted>());
 }
 
+TEST_F(OneResource, ACancelledRestartCountsOneFailure) {
+  crash();
+  machine.cancel_restart(now);
+  EXPECT_EQ(pause(), Duration::seconds(60));
+  for (int restart = 0; restart < 2; ++restart) {
+    crash();
+    EXPECT_TRUE(machine.is<M::Restarting>());
+  }
+  crash();
+  EXPECT_TRUE(machine.is<M::Exhausted>());
+}
+
 TEST_F(OneResource, PausesBetweenRetriesDoubleUpToAnHour) {
   facts.restart_threshold = 0;
   for (const int64_t minutes : {1, 2, 4, 8, 16, 32, 60, 60}) {
@@ -68,6 +80,18 @@ TEST_F(OneResource, PausesBetweenRetriesDoubleUpToAnHour) {
   EXPECT_EQ(pause(), Duration::seconds(5));
   facts.retry_period_ms = infinite;
   EXPECT_EQ(machine.may_start_at(facts), Instant::infinite());
+}
+
+TEST_F(OneResource, ARunThatEndsWithAnOrderAlsoResetsThePauses) {
+  facts.restart_threshold = 0;
+  crash();
+  crash();
+  start();
+  now = now + proven_after;
+  order(Order::OFFLINE);
+  report(monitor::OFFLINE);
+  crash();
+  EXPECT_EQ(pause(), Duration::seconds(60));
 }
 
 TEST_F(OneResource, MaintenanceAndASharedOutageUseNoRestart) {
