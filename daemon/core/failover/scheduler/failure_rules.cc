@@ -134,6 +134,22 @@ NodeSet tried_before_attempt(const Subject& s) {
   return nodes;
 }
 
+// While nothing of a failed unit is online, a move is only another attempt. Like a retry, it must not stop a
+// rival on a node that was tried for the same failure.
+NodeSet tried_nodes_of_rivals(const Subject& s) {
+  const auto is_online = [&](const std::string& name) {
+    return resource_state(s.tree, name, s.now.members) == ResourceState::online;
+  };
+  NodeSet tried;
+  for (const auto& name : unit_of(s)) {
+    if (std::ranges::any_of(s.tree.resources_of(name), is_online)) return {};
+    if (const Tree::Key& key = s.tree.key(group_path(name));
+        key.get(group::Failed) || key.get(group::Retries) != 0)
+      tried = tried | NodeSet(key.get(group::TriedOn));
+  }
+  return tried & nodes_of_rivals(s);
+}
+
 // The resources whose failure concerns the group.
 std::vector<std::string> failed_resources(const Subject& s) {
   std::vector<std::string> failed = s.resources;
@@ -330,7 +346,8 @@ bool leave_poor_connectivity(Subject& s) {
       continue;
     const std::string why = fmt::format("node '{}' has poor connectivity ({})", s.owner_name(), here.why);
     if (excluded.empty())
-      excluded = s.group.move_failed_on | tried_before_attempt(s) | NodeSet::of(s.group.owner);
+      excluded = s.group.move_failed_on | tried_before_attempt(s) | tried_nodes_of_rivals(s) |
+                 NodeSet::of(s.group.owner);
     const Admission admission = admit(s.now, {MoveKind::connectivity, name, excluded});
     if (!admission) {
       s.wait(fmt::format("{}; the group stays because {}", why, admission.text));
