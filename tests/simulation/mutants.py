@@ -38,7 +38,7 @@ UNIT_TESTS = {
 
 @dataclass
 class Failure:
-    position: int  # The number of the history that failed, counted from 1. Always 1 for a scenario or a unit test.
+    position: int  # The number of the history that failed, counted from 1. Always 1 for a scenario, a script or a unit test.
     message: str
 
 
@@ -66,13 +66,14 @@ class Check:
 
 
 def check_for(mutant: str, first_seed: int) -> Check:
-    """Returns the unit test or the scenario that names a mutant, and otherwise the random histories of its file."""
+    """Returns the unit test, scenario or script that names a mutant, and otherwise the random histories of its file."""
     if mutant in UNIT_TESTS:
         program, tests = UNIT_TESTS[mutant]
         return Check((BUILD / "tests" / program, f"--gtest_filter={tests}"))
-    for path in sorted((ROOT / "tests/simulation/scenarios").glob("*.scn")):
-        if f"# Catches the mutant {mutant}." in path.read_text():
-            return Check((PROGRAM, "--scenario", path))
+    for option, pattern in (("--scenario", "scenarios/*.scn"), ("--script", "scripts/*.sim")):
+        for path in sorted((ROOT / "tests/simulation").glob(pattern)):
+            if f"# Catches the mutant {mutant}." in path.read_text():
+                return Check((PROGRAM, option, path))
     histories = MUTANTS[mutant].histories
     return Check((PROGRAM, "--conform" if histories == "faults" else f"--{histories}"), first_seed)
 

@@ -23,13 +23,13 @@ bool ReachableRule::must_leave(const Group& group) const {
          (group.leader.empty() || services_.node_of(group) != 0);
 }
 
+// Holdfast cannot know that a start will fail, so it must try a node on which a resource is broken too.
 bool ReachableRule::could_take_unit(const Group& leader, int node) const {
   if (services_.is_paused(node) || leader.move_failed_on.contains(node)) return false;
   return std::ranges::all_of(services_.groups(), [&](const auto& entry) {
     const Group& member = entry.second;
     return &services_.root(member) != &leader ||
-           (services_.permits(member, node) && !services_.is_broken(member, node) &&
-            !faults_.fails_connectivity_check(member, node));
+           (services_.permits(member, node) && !faults_.fails_connectivity_check(member, node));
   });
 }
 
