@@ -176,6 +176,12 @@ void UndisturbedRule::check_stop(const Group& group, const Resource& resource, i
 
 // A failed group may visit each node, but its timed retries must not stop a working program again and again.
 void UndisturbedRule::count_stop(const Group& group, const Resource& resource) {
+  // The whole group stops after each failure of its storage.
+  if (std::ranges::any_of(group.resources, [&](const Resource& one) {
+        return one.is_storage &&
+               (one.state == core::ResourceState::failed || services_.is_broken(one, group.owner));
+      }))
+    return;
   uint64_t generations = 0;
   for (const Group* other : services_.related(group))
     if (const Group* rival = services_.find(other->apart_from)) generations += rival->generation;
