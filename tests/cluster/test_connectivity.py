@@ -265,3 +265,13 @@ def test_a_health_program_moves_the_group_only_to_a_healthy_node():
         await_owner(c, n2, 30)
         n1.cli("group", "set", "web", "HealthProgram=")
         wait_for("the warning ends", lambda: not warnings(n1), 15)
+
+
+@long
+def test_an_owner_that_is_no_longer_a_possible_owner_still_checks_its_group():
+    with serving(2, has_gateway=False) as (c, _):
+        n1, n2 = c.nodes
+        n1.cli("resource", "set", "web-srv", "PossibleOwners=n2")
+        assert_stays(n1, 1)
+        n1.cli("group", "set", "web", "HealthProgram=test $HOLDFAST_NODE != n1", "HealthInterval=1")
+        await_owner(c, n2, 30)

@@ -173,7 +173,7 @@ class MixedHistory final : public Driver {
     check_circles();
     const bool is_whole = has_quorum() && !world_.damaged() && is_one_view();
     available_.observe(is_whole);
-    reachable_.observe(is_whole);
+    reachable_.observe(is_whole && is_in("clients", script_.equipment));
     failback_.observe(is_whole && !undisturbed_.has_connectivity_problems());
     if (in_storm_) failback_.cancel_all();
   }

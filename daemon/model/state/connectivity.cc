@@ -39,7 +39,10 @@ ConnectivityChecks connectivity_checks(const Tree& tree, NodeId node) {
   for (const auto& [name, resources] : failover::index_groups(tree)) {
     const Tree::Key& key = tree.key(group_path(name));
     bool is_wanted = false;
-    if (!std::ranges::all_of(resources, [&](const auto& r) { return may_own(tree, r, own_name); })) continue;
+    // A running group stays on a node that has been removed from its PossibleOwners.
+    if (key.get(group::Owner) != node.value &&
+        !std::ranges::all_of(resources, [&](const auto& r) { return may_own(tree, r, own_name); }))
+      continue;
     for (const auto& member : resources) {
       const Tree::Key& values = tree.key(resource_path(member));
       if (values.number(resource::PersistentState, key.number(group::PersistentState)) == 0) continue;
