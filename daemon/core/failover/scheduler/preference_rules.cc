@@ -1,5 +1,6 @@
 // The rules that move a running unit to a node that suits it better.
 #include "core/failover/scheduler/rules.h"
+#include "model/properties/bounds.h"
 #include "model/state/group_state.h"
 #include "model/state/supervised.h"
 #include "model/time/wall_time.h"
@@ -13,6 +14,16 @@ bool has_failed_in_place(const Tree& tree, const failover::GroupFacts& group) {
     return resource_state(tree, name) == ResourceState::failed &&
            !failover::failure_moves_group(tree, group, failover::read_resource(tree, name));
   });
+}
+
+// Returns the time after which the failback of the group to a node that has just returned will have begun.
+std::optional<Duration> time_until_failback(const Subject& s, const std::string& group) {
+  constexpr Duration begun_after = failback_settled_after + Duration::milliseconds(100);
+  const NodeSet returned =
+      failover::failback_nodes(s.tree, s.now.relations().placed_with(group)) - NodeSet::of(s.group.owner);
+  for (const auto& [node, time] : s.now.available_for)
+    if (returned.contains(node) && time < begun_after) return begun_after - time;
+  return std::nullopt;
 }
 
 }  // namespace
@@ -53,6 +64,14 @@ bool separate(Subject& s) {
     }
   }
   if (neighbour.empty()) return false;
+  if (const auto time = time_until_failback(s, neighbour)) {
+    s.check_after(*time);
+    s.wait(
+        fmt::format("node '{}' also has group '{}' (PreferApartFrom): the group stays, because that group "
+                    "may soon fail back",
+                    s.owner_name(), neighbour));
+    return false;
+  }
   const Admission admission = s.admit(MoveKind::separation, NodeSet::of(s.group.owner));
   const std::string why = fmt::format("group '{}' is online on '{}' (PreferApartFrom); {}", neighbour,
                                       s.owner_name(), admission.text);
