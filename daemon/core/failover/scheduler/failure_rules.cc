@@ -317,7 +317,8 @@ bool answer_failover_request(Subject& s) {
   s.rely_on(s.path, {group::FailoverRequested});
   s.edit.set(s.path, group::FailedResources, failed).set(s.path, group::FailedEarlier, earlier);
   if (admission) {
-    set_nodes(s, group::TriedOn, tried);
+    // The leader may fail there first, and return with this group.
+    set_nodes(s, group::TriedOn, admission.moves_leader ? tried | NodeSet::of(admission.to) : tried);
     return fail_over(s, admission, fmt::format("{} on '{}'; {}", cause, s.owner_name(), admission.text));
   }
   s.edit.unset(s.path, group::FailoverRequested)
