@@ -3,6 +3,7 @@ import os
 import signal
 
 import pytest
+from administration import create
 from hfcluster import Cluster, wait_for
 from scenario import await_proven
 from test_failed_groups import Programs, stored
@@ -50,6 +51,40 @@ def test_retries_on_an_unhealthy_node_leave_a_rival_running():
         await_proven(c.nodes[0], "db", "web")
         break_everywhere(programs, "db")
         expect_undisturbed_rival(programs, "db")
+
+
+@pytest.mark.parametrize("has_address", [True, False])
+def test_a_broken_group_stays_on_an_unhealthy_node_to_leave_its_rival_running(has_address):
+    with Cluster(2, journals=True) as c:
+        n1, n2 = c.nodes
+        programs = Programs(c)
+        programs.add("db", HEALTH, "HealthInterval=1", resources={"db": QUICK_RETRY})
+        if has_address:
+            create(n1, "db-ip", "db", "ip-address", "Address=10.99.1.100", "PrefixLength=24")
+        n1.cli("group", "move", "db", "n2")
+        programs.add("web", "ApartFrom=db", resources={"web": ["PossibleOwners=n1"]})
+        await_proven(n1, "db", "web", *(["db-ip"] if has_address else []))
+        for node in c.nodes:
+            node.sh("touch /run/db.broken")
+        n2.sh("touch /run/sick")
+        expect_undisturbed_rival(programs, "db")
+
+
+def test_a_failed_follower_returns_to_the_node_on_which_it_worked():
+    with Cluster(2, journals=True) as c:
+        n1, n2 = c.nodes
+        programs = Programs(c)
+        programs.add("db")
+        programs.add("app", "SameNodeAs=db", resources={"app": QUICK_RETRY})
+        await_proven(n1, "db", "app")
+        n1.sh("touch /run/app.broken")
+        os.kill(programs.find("app")[1], signal.SIGKILL)
+        programs.await_nodes(db="n2", app="n2")
+        wait_for("only n1 counts as tried", lambda: str(stored(n1, "app", "TriedOn")) == "1", 30)
+        n2.stop()
+        wait_for("app has failed on n1", lambda: stored(n1, "app", "Failed"), 30)
+        n2.start()
+        programs.await_nodes(45, app="n2")
 
 
 def test_retries_of_a_leader_leave_the_rival_of_its_follower_running():

@@ -92,6 +92,28 @@ bool AvailableRule::may_wait_for_dependencies(const Group& group) const {
          std::ranges::any_of(group.dependencies, is_awaited);
 }
 
+void AvailableRule::note_proven_nodes(const Group& group) {
+  const Instant now = world_.time().now();
+  Run& run = runs_[group.name];
+  // The group can fail on a node, and leave it, between two observations.
+  const uint64_t moves = group.generation - std::exchange(run.generation, group.generation);
+  if (moves > 1) run.proven_on.clear();
+  if (moves != 0) run.proven_on.erase(group.driven_from);
+  const int node = services_.node_of(group);
+  if (std::exchange(run.node, node) != node || !services_.is_up(node) || group.is_exempt) run.since = now;
+  // A later attempt counts as a failure until the group has run well again.
+  if (moves != 0 || has_failure(group))
+    run.proven_on.erase(group.owner);
+  else if (now - run.since > core::proven_after * 2)
+    run.proven_on.insert(node);
+}
+
+// The list of the product counts only if the machines agree with it.
+bool AvailableRule::has_failed_on(const Group& group, int node) const {
+  const auto run = runs_.find(group.name);
+  return group.tried_on.contains(node) && (run == runs_.end() || !run->second.proven_on.contains(node));
+}
+
 bool AvailableRule::could_run(const Group& group, int node) const {
   if (!services_.permits(group, node) || services_.is_broken(group, node)) return false;
   // A program that works is not stopped for a second attempt on the same node, or for a last resort.
@@ -110,7 +132,7 @@ bool AvailableRule::could_run(const Group& group, int node) const {
              return services_.runs(other, one, other.owner);
            });
   };
-  if (node != group.owner && (group.tried_on.contains(node) || is_last_resort(group, node)) &&
+  if (node != group.owner && (has_failed_on(group, node) || is_last_resort(group, node)) &&
       std::ranges::any_of(services_.groups(), is_interrupted))
     return false;
   if (const Group& leader = services_.root(group); &leader != &group) {
@@ -223,7 +245,9 @@ void AvailableRule::observe(bool applies) {
   const Instant now = world_.time().now();
   std::erase_if(outages_, [&](const auto& entry) { return services_.find(entry.first) == nullptr; });
   std::erase_if(has_run_, [&](const auto& name) { return services_.find(name) == nullptr; });
+  std::erase_if(runs_, [&](const auto& entry) { return !applies || services_.find(entry.first) == nullptr; });
   for (const auto& [name, group] : services_.groups()) {
+    note_proven_nodes(group);
     if (!group.is_wanted || services_.node_of(group) != 0) {
       // A start counts only if it lasts.
       if (!group.is_wanted || group.leader.empty())

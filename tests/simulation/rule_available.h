@@ -45,6 +45,12 @@ class AvailableRule {
     Duration longest;
     Instant last_end;
   };
+  struct Run {
+    int node = 0;  // 0 while the group is down
+    Instant since;
+    uint64_t generation = 0;
+    std::set<int> proven_on;  // The group has run well on these nodes, and has not failed there since.
+  };
   struct Remedy {
     int node = 0;
     std::string resource;  // Set if only a part of the group could run.
@@ -58,6 +64,8 @@ class AvailableRule {
   bool could_run(const Group& group, int node) const;
   bool could_take_unit(const Group& group, int node) const;
   Duration time_allowed(const Group& group, const Outage& outage, int node) const;
+  void note_proven_nodes(const Group& group);
+  bool has_failed_on(const Group& group, int node) const;
   void end_outage(const std::string& group);
   void allow_repeated_wait(const Group& group, Outage& outage) const;
   Duration retry_delay_by_clocks(const Outage& outage) const;
@@ -71,6 +79,7 @@ class AvailableRule {
   std::map<std::string, Outage> outages_;
   std::map<std::string, EarlierOutages> earlier_outages_;
   std::map<std::string, Instant> running_since_;
+  std::map<std::string, Run> runs_;
   std::set<std::string> has_run_;
 };
 

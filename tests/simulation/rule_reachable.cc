@@ -33,6 +33,14 @@ bool ReachableRule::could_take_unit(const Group& leader, int node) const {
   });
 }
 
+// An address is not worth the stop of a rival on a node where the retried program of its group has failed.
+bool ReachableRule::spares_rival(const Group& group, int node) const {
+  return group.retries != 0 && group.tried_on.contains(node) && services_.node_of(group) == 0 &&
+         std::ranges::any_of(services_.related(group), [&](const Group* other) {
+           return other->owner == node && !other->apart_from.empty();
+         });
+}
+
 // Returns 0 if the group may stay.
 int ReachableRule::better_node(const Group& group) const {
   if (!must_leave(group) || std::ranges::any_of(services_.related(group), &Group::is_undecided)) return 0;
@@ -40,8 +48,11 @@ int ReachableRule::better_node(const Group& group) const {
   // The move would retry a resource whose RestartAction forbids it.
   const auto forbids_retry = [](const Services::Resource& one) { return one.restart_action != 2; };
   if (leader.has_failed && std::ranges::any_of(leader.resources, forbids_retry)) return 0;
-  for (int node = 1; node <= world_.nodes(); ++node)
-    if (node != group.owner && could_take_unit(leader, node)) return node;
+  for (int node = 1; node <= world_.nodes(); ++node) {
+    // A follower does not undo the failover of a leader that works.
+    if (&leader != &group && !leader.has_failed && leader.failed_on.contains(node)) continue;
+    if (node != group.owner && could_take_unit(leader, node) && !spares_rival(group, node)) return node;
+  }
   return 0;
 }
 

@@ -34,6 +34,7 @@ class ReachableRule {
 
   bool must_leave(const Group& group) const;
   bool could_take_unit(const Group& leader, int node) const;
+  bool spares_rival(const Group& group, int node) const;
   int better_node(const Group& group) const;
 
   World& world_;

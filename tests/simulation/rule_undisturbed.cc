@@ -188,7 +188,10 @@ void UndisturbedRule::count_stop(const Group& group, const Resource& resource) {
   Stops& stops = stops_[resource.name];
   // A retry on the same node stops the groups that have ApartFrom, like any start.
   if (std::exchange(stops.rival_generations, generations) == generations && generations != 0) return;
-  if (++stops.count == 2 * world_.nodes() + 2)
+  // Each failover that a FailoverThreshold allows may reach an unhealthy node, which the group leaves again.
+  const uint64_t failovers =
+      std::max(group.failover_threshold.value_or(0), services_.root(group).failover_threshold.value_or(0));
+  if (++stops.count == 2 * (world_.nodes() + static_cast<int>(failovers)) + 2)
     report_("Undisturbed: a working program stops again and again",
             fmt::format("{} of group {}", resource.name, group.name));
 }

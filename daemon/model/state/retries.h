@@ -4,6 +4,7 @@
 //   - FailedEarlier: all resources that have failed, except those that ran at a timed retry with no node left
 //   to try.
 //   - TriedOn: the nodes that were tried for these resources. A retry never moves the group to them.
+//     The owner removes itself when the group has run for `proven_after`.
 //   - RetryAwaits: the nodes that cause a retry as soon as they are available.
 //   - RetriedOn: the nodes to which a retry has moved the group since the last timed retry.
 //   - Retries: the number of timed retries.

@@ -71,8 +71,14 @@ void Executor::end_supervision(Edit& edit, const failover::GroupFacts& group,
   const bool ends_outage =
       (key.find(group::FailedResources) != nullptr || key.find(group::RetryAwaits) != nullptr) && runs() &&
       all_have_lasted(outage_ends_after);
-  if (ends_move || ends_outage) edit.require_unchanged(path, Sequence{key.newest_below});
-  if (ends_outage) failover::end_outage(tree, group.name, &edit);
+  const NodeSet tried(key.get(group::TriedOn));
+  const bool ends_attempt =
+      tried.contains(group.owner) && !group.failed && runs() && all_have_lasted(proven_after);
+  if (ends_move || ends_outage || ends_attempt) edit.require_unchanged(path, Sequence{key.newest_below});
+  if (ends_outage)
+    failover::end_outage(tree, group.name, &edit);
+  else if (ends_attempt)
+    edit.set(path, group::TriedOn, (tried - NodeSet::of(group.owner)).bits());
   for (const auto name : Names{group::ReturnTo, group::MoveFailedOn, group::MoveFailure, group::MoveFailedAt,
                                group::FailedBeforeMove})
     if (ends_move && key.find(name) != nullptr) edit.unset(path, name);

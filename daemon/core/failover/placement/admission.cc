@@ -208,8 +208,10 @@ Admission choose_node(const Situation& now, const Move& move, const GroupFacts& 
       return *refused;
 
   std::optional<Duration> ask_again_after;
-  // A follower must not undo the failover of its leader, or its return from a failed move.
+  // A follower must not undo the failover of its leader, or its return from a failed move. If the leader has
+  // failed here too, the follower may still leave an unhealthy node.
   const bool undoes_failover = for_follower && move.kind != go_back &&
+                               !(move.kind == connectivity && moved.failed) &&
                                (!moved.move_failed_on.empty() ||
                                 recent_failovers(now.tree.key(group_path(moved.name)), now.wall_ms) != 0);
   const NodeSet failed_on = undoes_failover || is_kind(move, {follower_room, separation})

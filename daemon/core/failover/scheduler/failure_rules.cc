@@ -54,14 +54,17 @@ bool other_member_runs(const Subject& s) {
   });
 }
 
+// True if the resource is online, and is more than storage or an address.
+bool serves(const Subject& s, const std::string& resource) {
+  const std::string type = s.tree.get(resource_path(resource), resource::Type);
+  return resource_state(s.tree, resource) == ResourceState::online && !failover::is_storage(type) &&
+         type != ip_address::type_name && type != network_name::type_name;
+}
+
 // True if a move would interrupt a service of this group, or another group that this follower takes along.
 bool still_serves(const Subject& s) {
-  const auto serves = [&](const std::string& name) {
-    const std::string type = s.tree.get(resource_path(name), resource::Type);
-    return resource_state(s.tree, name) == ResourceState::online && !failover::is_storage(type) &&
-           type != ip_address::type_name && type != network_name::type_name;
-  };
-  return std::ranges::any_of(s.resources, serves) || (!s.links.leader.empty() && other_member_runs(s));
+  return std::ranges::any_of(s.resources, [&](const std::string& name) { return serves(s, name); }) ||
+         (!s.links.leader.empty() && other_member_runs(s));
 }
 
 // A move restarts this wait. It has not begun while a required group is down.
@@ -134,18 +137,22 @@ NodeSet tried_before_attempt(const Subject& s) {
   return nodes;
 }
 
-// While nothing of a failed unit is online, a move is only another attempt. Like a retry, it must not stop a
-// rival on a node that was tried for the same failure.
+// After a timed retry, the move of a unit that does not work is only another attempt. Like a retry, it must
+// not stop a rival on a node that was tried for the same failure.
 NodeSet tried_nodes_of_rivals(const Subject& s) {
-  const auto is_online = [&](const std::string& name) {
-    return resource_state(s.tree, name, s.now.members) == ResourceState::online;
-  };
   NodeSet tried;
   for (const auto& name : unit_of(s)) {
-    if (std::ranges::any_of(s.tree.resources_of(name), is_online)) return {};
-    if (const Tree::Key& key = s.tree.key(group_path(name));
-        key.get(group::Failed) || key.get(group::Retries) != 0)
-      tried = tried | NodeSet(key.get(group::TriedOn));
+    const Tree::Key& key = s.tree.key(group_path(name));
+    const NodeSet tried_on(key.get(group::TriedOn));
+    const bool is_retried =
+        key.get(group::Retries) != 0 && (key.get(group::Failed) || tried_on.contains(s.group.owner));
+    const auto failed = key.get(group::FailedEarlier);
+    const auto works = [&](const std::string& resource) {
+      return is_retried ? serves(s, resource) && !is_in(resource, failed)
+                        : resource_state(s.tree, resource) == ResourceState::online;
+    };
+    if (std::ranges::any_of(s.tree.resources_of(name), works)) return {};
+    if (is_retried) tried = tried | tried_on;
   }
   return tried & nodes_of_rivals(s);
 }
@@ -391,7 +398,7 @@ bool retry(Subject& s) {
     set_nodes(s, group::RetryAwaits, node_ids(s.tree));
     s.drop({group::RetriedOn});
     const NodeSet still_tried = tried & costly_nodes(s);
-    set_nodes(s, group::TriedOn, still_tried);
+    set_nodes(s, group::TriedOn, still_tried | here);
     if (!admit_retry(s, still_tried | here)) forget_recovered_resources(s);
     return retry_in_place(s, " after RetryPeriodOnFailure");
   }
