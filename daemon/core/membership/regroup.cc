@@ -118,6 +118,11 @@ void Membership::settle(Instant now) {
     auto peer = peers_.find(id);
     if (!regroup_->guest && !joiner && peer != peers_.end() && !view_.contains(id, peer->second.incarnation))
       silent = true;
+    // A node that leaves or has restarted still sends heartbeats, but will never settle its row. A guest
+    // knows the incarnations only from the rows.
+    if (const auto row = regroup_->rows.find(id); peer != peers_.end())
+      silent = silent || peer->second.going ||
+               (row != regroup_->rows.end() && row->second.incarnation != peer->second.incarnation);
     if (joiner && !heard.contains(id) && now - regroup_->begun > joiner_timeout) silent = true;
     if (silent || regroup_->given_up.contains(id)) {
       heard.remove(id);
