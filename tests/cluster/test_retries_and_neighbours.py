@@ -71,20 +71,40 @@ def test_a_broken_group_stays_on_an_unhealthy_node_to_leave_its_rival_running(ha
 
 
 def test_a_failed_follower_returns_to_the_node_on_which_it_worked():
+    """The optional helper stays failed all the time."""
     with Cluster(2, journals=True) as c:
         n1, n2 = c.nodes
         programs = Programs(c)
         programs.add("db")
-        programs.add("app", "SameNodeAs=db", resources={"app": QUICK_RETRY})
-        await_proven(n1, "db", "app")
+        programs.add("app", "SameNodeAs=db", resources={"app": QUICK_RETRY, "helper": ["RestartAction=0"]})
+        await_proven(n1, "db", "app", "helper")
+        break_everywhere(programs, "helper")
+        n2.stop()
         n1.sh("touch /run/app.broken")
         os.kill(programs.find("app")[1], signal.SIGKILL)
-        programs.await_nodes(db="n2", app="n2")
+        wait_for("app has failed", lambda: stored(n1, "app", "Failed"), 30)
+        n2.start()
+        programs.await_nodes(45, db="n2", app="n2")
         wait_for("only n1 counts as tried", lambda: str(stored(n1, "app", "TriedOn")) == "1", 30)
         n2.stop()
         wait_for("app has failed on n1", lambda: stored(n1, "app", "Failed"), 30)
         n2.start()
         programs.await_nodes(45, app="n2")
+
+
+def test_the_follower_of_a_failed_leader_fails_over():
+    with Cluster(2, journals=True) as c:
+        n1, n2 = c.nodes
+        programs = Programs(c)
+        programs.add("db", resources={"db": ["RetryPeriodOnFailure=1h"]})
+        programs.add("app", "SameNodeAs=db")
+        await_proven(n1, "db", "app")
+        break_everywhere(programs, "db")
+        wait_for("db has failed", lambda: stored(n1, "db", "Failed"), 30)
+        programs.await_nodes(app="n2")
+        n2.sh("touch /run/app.broken")
+        os.kill(programs.find("app")[1], signal.SIGKILL)
+        programs.await_nodes(app="n1")
 
 
 def test_retries_of_a_leader_leave_the_rival_of_its_follower_running():

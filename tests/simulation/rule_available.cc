@@ -245,7 +245,7 @@ void AvailableRule::observe(bool applies) {
   const Instant now = world_.time().now();
   std::erase_if(outages_, [&](const auto& entry) { return services_.find(entry.first) == nullptr; });
   std::erase_if(has_run_, [&](const auto& name) { return services_.find(name) == nullptr; });
-  std::erase_if(runs_, [&](const auto& entry) { return !applies || services_.find(entry.first) == nullptr; });
+  std::erase_if(runs_, [&](const auto& entry) { return services_.find(entry.first) == nullptr; });
   for (const auto& [name, group] : services_.groups()) {
     note_proven_nodes(group);
     if (!group.is_wanted || services_.node_of(group) != 0) {

@@ -68,12 +68,20 @@ void Executor::end_supervision(Edit& edit, const failover::GroupFacts& group,
       !group.return_to.is_none() &&
       (runs_here(group.name) || group.failed || !failover::wanted_online(tree, group, resources)) &&
       all_have_lasted(proven_after);
+  // An optional resource can stay failed, although the cause of the outage has gone.
+  const auto has_recovered = [&](Duration time) {
+    const auto failed = key.get(group::FailedResources);
+    const auto is_online = [&](const std::string& name) {
+      return is_in(name, resources) && online(locals_.at(name));
+    };
+    return (runs() || (!group.failed && !failed.empty() && std::ranges::all_of(failed, is_online))) &&
+           all_have_lasted(time);
+  };
   const bool ends_outage =
-      (key.find(group::FailedResources) != nullptr || key.find(group::RetryAwaits) != nullptr) && runs() &&
-      all_have_lasted(outage_ends_after);
+      (key.find(group::FailedResources) != nullptr || key.find(group::RetryAwaits) != nullptr) &&
+      has_recovered(outage_ends_after);
   const NodeSet tried(key.get(group::TriedOn));
-  const bool ends_attempt =
-      tried.contains(group.owner) && !group.failed && runs() && all_have_lasted(proven_after);
+  const bool ends_attempt = tried.contains(group.owner) && !group.failed && has_recovered(proven_after);
   if (ends_move || ends_outage || ends_attempt) edit.require_unchanged(path, Sequence{key.newest_below});
   if (ends_outage)
     failover::end_outage(tree, group.name, &edit);

@@ -208,15 +208,12 @@ Admission choose_node(const Situation& now, const Move& move, const GroupFacts& 
       return *refused;
 
   std::optional<Duration> ask_again_after;
-  // A follower must not undo the failover of its leader, or its return from a failed move. If the leader has
-  // failed here too, the follower may still leave an unhealthy node.
-  const bool undoes_failover = for_follower && move.kind != go_back &&
-                               !(move.kind == connectivity && moved.failed) &&
-                               (!moved.move_failed_on.empty() ||
-                                recent_failovers(now.tree.key(group_path(moved.name)), now.wall_ms) != 0);
-  const NodeSet failed_on = undoes_failover || is_kind(move, {follower_room, separation})
-                                ? failover::recent_failures(now.tree, moved.name, now.wall_ms)
-                                : NodeSet();
+  // A follower must not undo the failover of a working leader, or its return from a failed move.
+  const bool may_undo = for_follower && move.kind != go_back && !moved.failed;
+  NodeSet failed_on = may_undo ? moved.move_failed_on : NodeSet();
+  if ((may_undo && recent_failovers(now.tree.key(group_path(moved.name)), now.wall_ms) != 0) ||
+      is_kind(move, {follower_room, separation}))
+    failed_on = failed_on | failover::recent_failures(now.tree, moved.name, now.wall_ms);
   for (auto& node : question.nodes) {
     if (const auto why = move.unsuitable.find(node.id); why != move.unsuitable.end() && node.fitness.ok())
       node.fitness = {Unfit::unsuitable, why->second};

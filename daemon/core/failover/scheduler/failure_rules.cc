@@ -146,7 +146,7 @@ NodeSet tried_nodes_of_rivals(const Subject& s) {
     const NodeSet tried_on(key.get(group::TriedOn));
     const bool is_retried =
         key.get(group::Retries) != 0 && (key.get(group::Failed) || tried_on.contains(s.group.owner));
-    const auto failed = key.get(group::FailedEarlier);
+    const auto failed = key.get(group::FailedResources);
     const auto works = [&](const std::string& resource) {
       return is_retried ? serves(s, resource) && !is_in(resource, failed)
                         : resource_state(s.tree, resource) == ResourceState::online;
@@ -324,8 +324,7 @@ bool answer_failover_request(Subject& s) {
   s.rely_on(s.path, {group::FailoverRequested});
   s.edit.set(s.path, group::FailedResources, failed).set(s.path, group::FailedEarlier, earlier);
   if (admission) {
-    // The leader may fail there first, and return with this group.
-    set_nodes(s, group::TriedOn, admission.moves_leader ? tried | NodeSet::of(admission.to) : tried);
+    set_nodes(s, group::TriedOn, tried);
     return fail_over(s, admission, fmt::format("{} on '{}'; {}", cause, s.owner_name(), admission.text));
   }
   s.edit.unset(s.path, group::FailoverRequested)

@@ -19,8 +19,12 @@ bool has_failed_in_place(const Tree& tree, const failover::GroupFacts& group) {
 // Returns the time after which the failback of the group to a node that has just returned will have begun.
 std::optional<Duration> time_until_failback(const Subject& s, const std::string& group) {
   constexpr Duration begun_after = failback_settled_after + Duration::milliseconds(100);
-  const NodeSet returned =
-      failover::failback_nodes(s.tree, s.now.relations().placed_with(group)) - NodeSet::of(s.group.owner);
+  const std::string& leader = s.now.relations().placed_with(group);
+  const std::string path = group_path(leader);
+  const auto delay = Duration::seconds(static_cast<int64_t>(s.tree.get(path, group::FailbackDelay)));
+  if (delay > failback_settled_after || !failover::in_failback_window(s.tree, path, s.now.wall_ms))
+    return std::nullopt;
+  const NodeSet returned = failover::failback_nodes(s.tree, leader) - NodeSet::of(s.group.owner);
   for (const auto& [node, time] : s.now.available_for)
     if (returned.contains(node) && time < begun_after) return begun_after - time;
   return std::nullopt;
