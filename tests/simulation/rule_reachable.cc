@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "model/properties/bounds.h"
 #include "simulation/rule_available.h"
 
 namespace holdfast::sim {
@@ -45,8 +46,10 @@ bool ReachableRule::spares_rival(const Group& group, int node) const {
 int ReachableRule::better_node(const Group& group) const {
   if (!must_leave(group) || std::ranges::any_of(services_.related(group), &Group::is_undecided)) return 0;
   const Group& leader = services_.root(group);
-  // The move would retry a resource whose RestartAction forbids it.
-  const auto forbids_retry = [](const Services::Resource& one) { return one.restart_action != 2; };
+  // The move would retry a resource whose settings forbid it.
+  const auto forbids_retry = [](const Services::Resource& one) {
+    return one.restart_action != 2 || one.retry_ms == core::infinite;
+  };
   if (leader.has_failed && std::ranges::any_of(leader.resources, forbids_retry)) return 0;
   for (int node = 1; node <= world_.nodes(); ++node) {
     // A follower does not undo the failover of a leader that works.

@@ -179,6 +179,8 @@ class Generator {
 
   void create_resource(Group& group, const std::string& name, std::string settings) {
     if (random_.chance(60)) settings += fmt::format(" RestartThreshold={}", below(2));
+    // The restarts then last longer than `proven_after`.
+    if (script_.seed % 7 == 0) settings += " RestartDelay=5000";
     if (uses(Feature::restart_actions, 30)) settings += fmt::format(" RestartAction={}", below(2));
     if (has(Feature::retries)) settings += " RetryPeriodOnFailure=20000";
     if (uses(Feature::possible_owners, 15)) settings += " PossibleOwners=" + some_nodes();

@@ -2,6 +2,7 @@
 #include "core/failover/executor/executor.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
+#include "model/relations/relations.h"
 #include "model/state/retries.h"
 
 namespace holdfast::core {
@@ -81,7 +82,12 @@ void Executor::end_supervision(Edit& edit, const failover::GroupFacts& group,
       (key.find(group::FailedResources) != nullptr || key.find(group::RetryAwaits) != nullptr) &&
       has_recovered(outage_ends_after);
   const NodeSet tried(key.get(group::TriedOn));
-  const bool ends_attempt = tried.contains(group.owner) && !group.failed && has_recovered(proven_after);
+  const auto leader_stays = [&] {
+    const auto leader = failover::read_group(tree, failover::leader_of(tree, group.name));
+    return leader.owner == group.owner && !leader.moving();
+  };
+  const bool ends_attempt =
+      tried.contains(group.owner) && !group.failed && leader_stays() && has_recovered(proven_after);
   if (ends_move || ends_outage || ends_attempt) edit.require_unchanged(path, Sequence{key.newest_below});
   if (ends_outage)
     failover::end_outage(tree, group.name, &edit);

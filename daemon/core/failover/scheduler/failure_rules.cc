@@ -34,6 +34,12 @@ void record_departure(Subject& s) {
   const NodeSet nodes = failover::recent_failures(s.tree, leader, s.now.wall_ms) | NodeSet::of(s.group.owner);
   s.edit.set(group_path(leader), group::FailedOn, nodes.bits())
       .set(group_path(leader), group::FailedOnSince, s.now.wall_ms);
+  // A follower that works here must not bring the unit back for a failure of its own.
+  for (const auto& follower : s.now.relations().of(leader).followers)
+    if (const Tree::Key& key = s.tree.key(group_path(follower));
+        follower != s.group.name && key.find(group::FailedResources) != nullptr)
+      s.edit.set(group_path(follower), group::TriedOn,
+                 (NodeSet(key.get(group::TriedOn)) | NodeSet::of(s.group.owner)).bits());
 }
 
 bool fail_over(Subject& s, const Admission& admission, const std::string& reason) {
@@ -317,6 +323,9 @@ bool answer_failover_request(Subject& s) {
   Admission admission =
       follows_retry ? s.admit(MoveKind::failure, tried, {}, too_unhealthy_for_retry(s, unchecked_nodes(s)))
                     : s.admit(MoveKind::failure, here);
+  // Each failover of a follower restarts its leader, so an untried node goes first.
+  if (admission.moves_leader && tried.contains(admission.to))
+    if (Admission other = s.admit(MoveKind::failure, tried)) admission = std::move(other);
   // The earlier failure has used up the default failovers, and may forbid retries.
   if (!admission && is_new && s.group.failed)
     if (Admission other = admit_retry(s, here)) admission = std::move(other);
