@@ -503,6 +503,10 @@ class MixedHistory final : public Driver {
   void heal() {
     begin_storm();
     world_.heal();
+    // A storm can report a lost carrier for a network that works.
+    for (int node = 1; node <= world_.nodes(); ++node)
+      for (int network = 0; network < 3 && world_.service(node).core() != nullptr; ++network)
+        world_.service(node).deliver(core::NetworkChanged{network, true});
     in_storm_ = false;
     stopped_.clear();
     disturb_until(now() + aftermath);
