@@ -1,5 +1,9 @@
 // The administrator's part in a world with NVMe disks.
+#include <algorithm>
+
 #include "iscsi/nvme/keys.h"
+#include "model/state/disks.h"
+#include "model/state/group_state.h"
 #include "simulation/world.h"
 
 namespace holdfast::sim {
@@ -31,12 +35,22 @@ void World::confirm_stuck_disks() {
     }
     if (time_.now() - since > administrator_delay) confirm_if_idle(target);
   };
+  const auto is_online = [this](const Target* disk) {
+    if (any_member() == 0) return false;
+    const core::Tree& tree = service(any_member()).core()->tree();
+    return std::ranges::any_of(tree.children("resources"), [&](const std::string& name) {
+      const std::string device = core::disk_of(tree, name);
+      return device.starts_with("naa.600") && target(device.substr(device.size() - 1)) == disk &&
+             core::resource_state(tree, name) == core::ResourceState::online;
+    });
+  };
   for (auto& disk : disks_) {
     // Without a second host id, a node that is the only possible owner cannot take its own disk back.
     bool is_unused = healed_ && disk->lun.kind().nvme == TargetKind::Nvme::fixed_host_ids;
     for (int id = 1; id <= nodes(); ++id) is_unused = is_unused && !machine(id).mounted(*disk);
     const nvme::Writes writes = nvme::writes_in_flight(disk->lun.holder_key());
-    watch(*disk, writes == nvme::Writes::unknown || (writes == nvme::Writes::of_holder && is_unused));
+    watch(*disk, writes == nvme::Writes::unknown ||
+                     (writes == nvme::Writes::of_holder && is_unused && !is_online(&*disk)));
   }
   const auto is_awaited = [this](const Quorum* quorum) {
     return wisest() == nullptr ||
