@@ -51,7 +51,7 @@ def add_groups(node: Node, *names: str) -> None:
         node.cli("resource", "create", name, "--group", name, "--type", "generic-program", "CommandLine=/bin/sleep 1000000", "RestartAction=0",
                  "RetryPeriodOnFailure=never")
         node.cli("group", "online", name)
-    await_proven(node, *names)
+    await_proven(node, *names, timeout=60)
 
 
 def warning_codes(node: Node) -> set[str]:

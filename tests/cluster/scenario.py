@@ -41,9 +41,9 @@ def online_on(cluster: Cluster, group: str, seen_by: Node, timeout: float = 15) 
     return wait_for(f"group {group} is online, seen by {seen_by.name}", lambda: cluster.group_online(group, seen_by), timeout)
 
 
-def await_proven(node: Node, *resources: str) -> None:
+def await_proven(node: Node, *resources: str, timeout: float = 30) -> None:
     """Waits until these resources have run long enough that their failure concerns the group."""
-    wait_for("no resource is new", lambda: all("Unproven" not in node.json("db", "get", f"resources/{name}") for name in resources), 60)
+    wait_for("no resource is new", lambda: all("Unproven" not in node.json("db", "get", f"resources/{name}") for name in resources), timeout)
 
 
 def never_twice(cluster: Cluster, address: str) -> None:

@@ -111,7 +111,7 @@ def test_a_cancelled_move_waits_for_the_working_part_of_a_failed_group(web):
     slow.chmod(0o755)
     n1.cli("resource", "create", "slow", "--group", "web", "--type", "script", f"Script={slow}")
     n1.cli("group", "online", "web")
-    await_proven(n1, "app", "slow")
+    await_proven(n1, "app", "slow", timeout=60)
     n1.sh("rm /srv/licence /srv/up; touch /srv/block")
     wait_for("the group has failed", lambda: resource(n1, "app")["state_text"] == "Failed" and "failed on 'n1'" in n1.cli("group", "list").stdout)
     with ThreadPoolExecutor() as pool:

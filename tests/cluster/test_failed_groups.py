@@ -54,7 +54,7 @@ def test_a_failed_group_keeps_its_database_through_retries_and_a_repair():
         n1, n2 = c.nodes
         programs = Programs(c)
         programs.add("shop", resources={"db": [], "helper": ["Dependencies=db", "RetryPeriodOnFailure=1s"]})
-        await_proven(n1, "helper")
+        await_proven(n1, "helper", timeout=20)
         for node in c.nodes:
             node.sh("touch /run/helper.broken")
         os.kill(programs.find("helper")[1], signal.SIGKILL)
@@ -160,7 +160,7 @@ def test_a_repair_continues_after_a_restart_of_the_owner():
     with Cluster(1, journals=True) as cluster:
         programs, (n1,) = Programs(cluster), cluster.nodes
         programs.add("shop", "FailoverThreshold=0", resources={"low": [], "top": ["Dependencies=low", "RetryPeriodOnFailure=never"]})
-        await_proven(n1, "top")
+        await_proven(n1, "top", timeout=25)
         os.kill(programs.find("top")[1], signal.SIGKILL)
         wait_for("the group has failed", lambda: stored(n1, "shop", "Failed"))
         assert "under repair" in n1.cli("resource", "online", "low").stdout

@@ -62,7 +62,7 @@ def test_each_node_on_which_the_service_has_failed_is_no_standby():
         program.write_text(f"#!/bin/sh\nip address | grep -q {c.nodes[2].address['a']}/ && exec sleep 100000\n")
         program.chmod(0o755)
         node.cli("resource", "set", "app", f"CommandLine={program}")
-        await_proven(node, "app")
+        await_proven(node, "app", timeout=60)
         os.kill(next(int(pid) for pid in run("ip", "netns", "pids", node.ns).stdout.split()
                      if run("ps", "-o", "comm=", "-p", pid, check=False).stdout.strip() == "sleep"), signal.SIGKILL)
         wait_for("the service reaches n3", lambda: c.group_online("app", node) == "n3", 60)
