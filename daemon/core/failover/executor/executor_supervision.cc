@@ -1,4 +1,6 @@
 // Reports how far an administrator's changes have taken effect. See model/state/supervised.h.
+#include <functional>
+
 #include "core/failover/executor/executor.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
@@ -6,6 +8,32 @@
 #include "model/state/retries.h"
 
 namespace holdfast::core {
+namespace {
+
+// Ends the outage of a group, or only the attempt on its owner. `has_recovered` returns true if the group has
+// worked for the given time.
+void end_outage_or_attempt(Edit& edit, const Tree& tree, const failover::GroupFacts& group,
+                           const std::function<bool(Duration)>& has_recovered) {
+  const std::string path = group_path(group.name);
+  const Tree::Key& key = tree.key(path);
+  const bool ends_outage =
+      (key.find(group::FailedResources) != nullptr || key.find(group::RetryAwaits) != nullptr) &&
+      has_recovered(outage_ends_after);
+  const NodeSet tried(key.get(group::TriedOn));
+  const auto leader_stays = [&] {
+    const auto leader = failover::read_group(tree, failover::leader_of(tree, group.name));
+    return leader.owner == group.owner && !leader.moving();
+  };
+  const bool ends_attempt =
+      tried.contains(group.owner) && !group.failed && leader_stays() && has_recovered(proven_after);
+  if (ends_outage || ends_attempt) edit.require_unchanged(path, Sequence{key.newest_below});
+  if (ends_outage)
+    failover::end_outage(tree, group.name, &edit);
+  else if (ends_attempt)
+    edit.set(path, group::TriedOn, (tried - NodeSet::of(group.owner)).bits());
+}
+
+}  // namespace
 
 void Executor::check_supervised_groups(Instant now) {
   std::erase_if(supervised_, [&](const auto& entry) {
@@ -78,21 +106,8 @@ void Executor::end_supervision(Edit& edit, const failover::GroupFacts& group,
     return (runs() || (!group.failed && !failed.empty() && std::ranges::all_of(failed, is_online))) &&
            all_have_lasted(time);
   };
-  const bool ends_outage =
-      (key.find(group::FailedResources) != nullptr || key.find(group::RetryAwaits) != nullptr) &&
-      has_recovered(outage_ends_after);
-  const NodeSet tried(key.get(group::TriedOn));
-  const auto leader_stays = [&] {
-    const auto leader = failover::read_group(tree, failover::leader_of(tree, group.name));
-    return leader.owner == group.owner && !leader.moving();
-  };
-  const bool ends_attempt =
-      tried.contains(group.owner) && !group.failed && leader_stays() && has_recovered(proven_after);
-  if (ends_move || ends_outage || ends_attempt) edit.require_unchanged(path, Sequence{key.newest_below});
-  if (ends_outage)
-    failover::end_outage(tree, group.name, &edit);
-  else if (ends_attempt)
-    edit.set(path, group::TriedOn, (tried - NodeSet::of(group.owner)).bits());
+  end_outage_or_attempt(edit, tree, group, has_recovered);
+  if (ends_move) edit.require_unchanged(path, Sequence{key.newest_below});
   for (const auto name : Names{group::ReturnTo, group::MoveFailedOn, group::MoveFailure, group::MoveFailedAt,
                                group::FailedBeforeMove})
     if (ends_move && key.find(name) != nullptr) edit.unset(path, name);
