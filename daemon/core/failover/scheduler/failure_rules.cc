@@ -160,7 +160,7 @@ NodeSet tried_nodes_of_rivals(const Subject& s) {
     if (std::ranges::any_of(s.tree.resources_of(name), works)) return {};
     if (is_retried) tried = tried | tried_on;
   }
-  return tried & nodes_of_rivals(s);
+  return tried.empty() ? tried : tried & nodes_of_rivals(s);
 }
 
 // The resources whose failure concerns the group.
