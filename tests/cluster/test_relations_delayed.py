@@ -109,6 +109,19 @@ def test_a_rival_stays_until_the_postponed_start_begins(s):
     s.await_running("db.n1")
 
 
+@pytest.mark.parametrize("relations", ["ApartFrom=db", "ApartFrom=db Requires=db"])
+def test_a_move_waits_for_a_rival_that_takes_the_old_node(s, relations):
+    s.add("db", "n1")
+    s.add("app", "n2", relations)
+    (s.folder / "app.start.waits").touch()
+    waited = s.run("--wait 3 group move db n2", False)
+    assert waited.returncode != 0 and "'app'" in waited.stderr
+    (s.folder / "app.start.waits").unlink()
+    s.await_running("db.n2 app.n1")
+    s.run("group move db n1")
+    assert {path.stem for path in s.folder.glob("*.runs")} == {"db.n1", "app.n2"}
+
+
 def test_a_dependent_with_a_resource_in_maintenance_stops_afterwards(s):
     s.add("db", "n1")
     s.add("app", "n2", "Requires=db", a="", b="")

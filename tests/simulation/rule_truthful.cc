@@ -80,7 +80,7 @@ void TruthfulRule::check_resource(const Command& command, const Before& before, 
     fail(command, "succeeds without a restart", resource.name);
 }
 
-// A follower or dependent that ran before must run again, unless the configuration forbids it.
+// A follower, dependent or displaced group that ran before must run again, unless the configuration forbids it.
 bool TruthfulRule::is_left_behind(const Before& before, const Group& group) const {
   const int node = services_.root(group).owner;
   return before.nodes.contains(group.name) && group.is_wanted && !group.is_exempt &&
@@ -94,10 +94,14 @@ void TruthfulRule::check_followers(const Command& command, const Before& before,
 }
 
 void TruthfulRule::check_dependents(const Command& command, const Before& before, const Group& group) const {
-  for (const auto& [name, other] : services_.groups())
-    if (is_in(group.definition, other.required) && is_left_behind(before, other))
+  for (const auto& [name, other] : services_.groups()) {
+    if (!is_left_behind(before, other)) continue;
+    if (is_in(group.definition, other.required))
       report_("Truthful: a move, restart or drain succeeds while a dependent is down",
               fmt::format("{} after {} {}", name, Command::Verb_Name(command.verb()), command.object()));
+    else if (services_.root(other).apart_from == group.name && before.nodes.at(name) == group.owner)
+      fail(command, "succeeds while a displaced group is down", name);
+  }
 }
 
 void TruthfulRule::check_group(const Command& command, const Before& before, const Group& group) const {

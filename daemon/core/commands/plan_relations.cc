@@ -246,25 +246,25 @@ void Planner::note_dependents(const std::string& group, bool returns) {
     if (note_stopped(other, returns)) note_dependents(other, returns);
 }
 
-// The command waits for a group that gives way only if that group has a third node.
-void Planner::note_displaced(const Situation& now, const std::string& group, NodeId node) {
+// The command waits for a group that gives way only if that group has another node.
+void Planner::note_displaced(const Situation& now, const std::string& group, NodeId node, NodeSet closed) {
   for (const auto& other : now.relations().of(group).displaces) {
     if (now.snapshot().node_of(other) != node) continue;
     auto unit = now.relations().of(other).followers;
     unit.insert(unit.begin(), other);
-    const NodeSet excluded = NodeSet::of(node) | NodeSet::of(failover::read_group(tree_, group).owner);
-    const bool returns = static_cast<bool>(admit(now, {MoveKind::relation, other, excluded}));
+    const bool returns =
+        static_cast<bool>(admit(now, {MoveKind::relation, other, closed | NodeSet::of(node)}));
     for (const auto& name : unit)
-      if (note_stopped(name, returns && name == other)) note_dependents(name, false);
+      if (note_stopped(name, returns)) note_dependents(name, returns);
   }
 }
 
-void Planner::note_move(const Situation& now, const std::string& group, NodeId to) {
+void Planner::note_move(const Situation& now, const std::string& group, NodeId to, NodeSet closed) {
   const failover::GroupLinks& links = now.relations().of(group);
-  if (failover::takes_room(tree_, group, context_.members)) note_displaced(now, group, to);
+  if (failover::takes_room(tree_, group, context_.members)) note_displaced(now, group, to, closed);
   note_dependents(group, true);
   for (const auto& follower : links.followers) {
-    if (note_stopped(follower, true)) note_displaced(now, follower, to);
+    if (note_stopped(follower, true)) note_displaced(now, follower, to, closed);
     note_dependents(follower, true);
   }
 }
