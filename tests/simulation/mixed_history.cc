@@ -318,6 +318,10 @@ class MixedHistory final : public Driver {
       default:
         break;
     }
+    // A resume can end the drain between two observations, after the moves have begun.
+    if (command.verb() == Command::NODE_PAUSE && sets({"Drain"}))
+      for (const auto& [name, group] : services_.groups())
+        if (!group.is_instance() && object == fmt::format("n{}", group.owner)) causes.groups.insert(name);
     for (const int node : nodes_stopped_by(command)) {
       causes.nodes.insert(node);
       if (command.verb() == Command::NODE_STOP) causes.stopping_node = node;
