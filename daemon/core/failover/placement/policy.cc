@@ -135,7 +135,10 @@ bool excludes_classmates(const Tree& tree, const std::string& group, NodeSet mem
   const GroupFacts facts = read_group(tree, group);
   if (facts.failed && !facts.stuck() && tree.get("cluster", cluster::FunctionalLevel) >= level_of_unit_rules)
     return is_running(tree, group, members);
-  return !wanted_resources(tree, facts).empty() || !is_stopped(tree, tree.resources_of(group), members);
+  if (!wanted_resources(tree, facts).empty()) return true;
+  // A resource stays Failed after its provider is taken offline.
+  return facts.stuck() || facts.maintenance ? !is_stopped(tree, tree.resources_of(group), members)
+                                            : is_running(tree, group, members);
 }
 
 // The owners of earlier releases do not write HasRun.
