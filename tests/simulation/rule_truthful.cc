@@ -94,12 +94,15 @@ void TruthfulRule::check_followers(const Command& command, const Before& before,
 }
 
 void TruthfulRule::check_dependents(const Command& command, const Before& before, const Group& group) const {
+  // A command cannot know which group gives way after a failed start.
+  const bool is_first_choice = group.driven_from == 0 && group.move_failed_on.empty();
   for (const auto& [name, other] : services_.groups()) {
     if (!is_left_behind(before, other)) continue;
     if (is_in(group.definition, other.required))
       report_("Truthful: a move, restart or drain succeeds while a dependent is down",
               fmt::format("{} after {} {}", name, Command::Verb_Name(command.verb()), command.object()));
-    else if (services_.root(other).apart_from == group.name && before.nodes.at(name) == group.owner)
+    else if (is_first_choice && services_.root(other).apart_from == group.name &&
+             before.nodes.at(name) == group.owner)
       fail(command, "succeeds while a displaced group is down", name);
   }
 }
