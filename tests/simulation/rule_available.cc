@@ -247,6 +247,7 @@ void AvailableRule::observe(bool applies) {
   std::erase_if(has_run_, [&](const auto& name) { return services_.find(name) == nullptr; });
   std::erase_if(runs_, [&](const auto& entry) { return services_.find(entry.first) == nullptr; });
   for (const auto& [name, group] : services_.groups()) {
+    const bool has_moved = runs_[name].generation != group.generation;
     note_proven_nodes(group);
     if (!group.is_wanted || services_.node_of(group) != 0) {
       // A start counts only if it lasts.
@@ -264,9 +265,11 @@ void AvailableRule::observe(bool applies) {
     for (int node = 1; node <= world_.nodes(); ++node)
       if (!applies || !could_run(group, node)) outage.unsuitable.insert(node);
     // The failure may be published only after the outage has begun.
-    if ((has_failure(group) || services_.is_broken(group, group.owner)) &&
-        outage.tried.insert(group.owner).second && outage.tried.size() == 1)
-      outage.deadline.reset();
+    const auto note_failure = [&](int node) {
+      if (outage.tried.insert(node).second && outage.tried.size() == 1) outage.deadline.reset();
+    };
+    if (has_moved && group.tried_on.contains(group.driven_from)) note_failure(group.driven_from);
+    if (has_failure(group) || services_.is_broken(group, group.owner)) note_failure(group.owner);
     outage.tried.insert(group.retried_on.begin(), group.retried_on.end());
     allow_repeated_wait(group, outage);
     const auto remedy = applies ? find_remedy(group, outage.tried) : std::nullopt;
