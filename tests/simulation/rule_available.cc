@@ -33,8 +33,9 @@ bool may_be_awaited(const Services& services, const Services::Group& group) {
 bool AvailableRule::is_exempt(const Group& group) const {
   if (std::ranges::any_of(services_.related(group), &Group::is_undecided)) return true;
   // A failed stop of any group can keep a node in its shutdown, during which it starts nothing.
+  // So can a veto that has expired by the clock of that node, but not by the clock of the quorum owner.
   if (services_.is_stopping(group.owner) && services_.is_up(group.owner) &&
-      std::ranges::any_of(services_.groups(), [](const auto& entry) { return entry.second.is_exempt; }))
+      std::ranges::any_of(services_.groups(), [](const auto& entry) { return entry.second.is_undecided(); }))
     return true;
   return std::ranges::any_of(group.resources, [&](const Resource& resource) {
     // A running group stays on its node, even if a resource may no longer start there.
