@@ -126,6 +126,8 @@ void Subject::set_owner_cause(const char* cause) {
 }
 
 void Subject::allow_failback(NodeId destination) {
+  // The record of a returning node can remove the old owner from these fields before the move is committed.
+  rely_on(path, {group::FailbackTo, group::FailbackNodes});
   const NodeSet nodes = failover::failback_nodes(tree, group.name) | NodeSet::of(group.owner);
   failover::set_failback_nodes(tree, group.name, nodes, destination, &edit);
 }
