@@ -130,7 +130,7 @@ Status Planner::group_set() {
 
 Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   std::string key = group_path(group);
-  Situation now = situation();
+  const Situation now = situation();
   const auto resources = tree_.resources_of(group);
   RETURN_IF_ERROR(check_can_stop(resources));
   Admission admission = admit(now, {MoveKind::command, group, {}, target.id});
@@ -159,7 +159,6 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   for (const auto name : Names{group::MoveFailedOn, group::MoveReason}) drop(key, name);
   for (const auto& follower : now.relations().of(group).followers)
     drop(group_path(follower), group::MoveFailedOn);
-  now.assume(group, target.id);
   note_move(now, group, target.id);
   return {};
 }

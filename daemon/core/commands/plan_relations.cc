@@ -246,25 +246,22 @@ void Planner::note_dependents(const std::string& group, bool returns) {
     if (note_stopped(other, returns)) note_dependents(other, returns);
 }
 
-// The command waits for a group that gives way only if that group has another node.
-void Planner::note_displaced(const Situation& now, const std::string& group, NodeId node, NodeSet closed) {
+void Planner::note_displaced(const Situation& now, const std::string& group, NodeId node) {
+  const size_t known = plan_.stopped.size();
   for (const auto& other : now.relations().of(group).displaces) {
     if (now.snapshot().node_of(other) != node) continue;
-    auto unit = now.relations().of(other).followers;
-    unit.insert(unit.begin(), other);
-    const bool returns =
-        static_cast<bool>(admit(now, {MoveKind::relation, other, closed | NodeSet::of(node)}));
-    for (const auto& name : unit)
-      if (note_stopped(name, returns)) note_dependents(name, returns);
+    for (const auto& name : now.relations().unit_of(other))
+      if (note_stopped(name, true)) note_dependents(name, true);
   }
+  for (size_t i = known; i < plan_.stopped.size(); ++i) plan_.wait.displaced.insert(plan_.stopped[i]);
 }
 
-void Planner::note_move(const Situation& now, const std::string& group, NodeId to, NodeSet closed) {
+void Planner::note_move(const Situation& now, const std::string& group, NodeId to) {
   const failover::GroupLinks& links = now.relations().of(group);
-  if (failover::takes_room(tree_, group, context_.members)) note_displaced(now, group, to, closed);
+  if (failover::takes_room(tree_, group, context_.members)) note_displaced(now, group, to);
   note_dependents(group, true);
   for (const auto& follower : links.followers) {
-    if (note_stopped(follower, true)) note_displaced(now, follower, to, closed);
+    if (note_stopped(follower, true)) note_displaced(now, follower, to);
     note_dependents(follower, true);
   }
 }

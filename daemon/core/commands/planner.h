@@ -93,9 +93,8 @@ class Planner {
   Status check_required_groups();
   // Adds the running groups that stop with `group` to the plan. With `returns`, the command waits for them.
   void note_dependents(const std::string& group, bool returns);
-  // `now` must assume the move. `closed` has the nodes that the command closes to all groups.
-  void note_move(const Situation& now, const std::string& group, NodeId to, NodeSet closed = {});
-  void note_displaced(const Situation& now, const std::string& group, NodeId node, NodeSet closed = {});
+  void note_move(const Situation& now, const std::string& group, NodeId to);
+  void note_displaced(const Situation& now, const std::string& group, NodeId node);
   void excuse_new_resources();
   void await_return(const std::string& group);
   bool note_stopped(const std::string& group, bool returns);
