@@ -122,6 +122,27 @@ def test_a_move_waits_for_a_rival_that_takes_the_old_node(s, relations):
     assert {path.stem for path in s.folder.glob("*.runs")} == {"db.n1", "app.n2"}
 
 
+@pytest.mark.parametrize("relations", ["SameNodeAs=app", "ApartFrom=db Requires=app"])
+def test_a_displaced_group_without_another_node_fails_no_move(s, relations):
+    s.add("db", "n1")
+    s.add("app", "n2", "ApartFrom=db")
+    s.add("pinned", None, relations, pinned="PossibleOwners=n2")
+    s.run("group move db n2")
+    s.await_running("db.n2 app.n1")
+
+
+def test_a_provider_of_a_failed_resource_avoids_its_class(s):
+    s.run("cluster set ClusterEnforcedAntiAffinity=1")
+    s.add("a", "n1", "AntiAffinityClassNames=k", base="", top="Dependencies=base RestartAction=0")
+    s.add("b", "n2", "AntiAffinityClassNames=k")
+    s.run("resource fail top")
+    s.await_running("base.n1 b.n2")
+    s.run("resource offline base")
+    s.run("group move b n1")
+    s.run("resource online base")
+    assert (s.folder / "base.n2.runs").exists()
+
+
 def test_a_dependent_with_a_resource_in_maintenance_stops_afterwards(s):
     s.add("db", "n1")
     s.add("app", "n2", "Requires=db", a="", b="")

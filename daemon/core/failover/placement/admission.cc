@@ -163,6 +163,17 @@ std::string drawback(const Situation& now, const Move& move, const CandidateNode
   return now.unsound.contains(node.id) ? "misses a network or the quorum" : "";
 }
 
+// True if nothing runs, and a resource is due to start although another resource has a failure on record.
+bool starts_despite_failure(const ClusterContext& now, const GroupFacts& group) {
+  if (group.failed || group.stuck() || group.failover_wanted() ||
+      failover::is_running(now.tree, group.name, now.members))
+    return false;
+  return std::ranges::any_of(failover::wanted_resources(now.tree, group), [&](const std::string& name) {
+    return now.tree.get(resource_path(name), resource::Dependencies).empty() &&
+           resource_state(now.tree, name, now.members) == ResourceState::offline;
+  });
+}
+
 // The scheduler would undo these moves of an administrator.
 std::optional<Admission> refused_destination(const Situation& now, const Move& move,
                                              const CandidateNode& node, bool enforced) {
@@ -271,7 +282,8 @@ uint64_t recent_failovers(const Tree::Key& group, uint64_t wall_ms) {
 
 std::string start_ban(const ClusterContext& now, const GroupFacts& group,
                       const std::vector<std::string>& resources) {
-  if (!failover::is_stopped(now.tree, resources, now.members)) return {};
+  if (!failover::is_stopped(now.tree, resources, now.members) && !starts_despite_failure(now, group))
+    return {};
   if (const Fitness own = failover::permission_to_start(now.tree, resources, group.owner, now.wall_ms);
       !own.ok())
     return own.text();
