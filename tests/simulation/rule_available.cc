@@ -49,6 +49,14 @@ bool AvailableRule::is_exempt(const Group& group) const {
 
 bool AvailableRule::may_leave_owner(const Group& group) const {
   if (!services_.is_up(group.owner) || !has_failure(group)) return true;
+  // A first start needs another node, even if a dependent has a failure on record.
+  const auto runs = [&](const Resource& one) { return services_.runs(group, one, group.owner); };
+  const auto is_due = [](const Resource& one) {
+    return one.is_wanted && one.providers.empty() && one.state == core::ResourceState::offline;
+  };
+  if (!group.has_failed && !services_.permits(group, group.owner) &&
+      std::ranges::none_of(group.resources, runs) && std::ranges::any_of(group.resources, is_due))
+    return true;
   if (group.failover_threshold && group.failovers >= *group.failover_threshold) return false;
   return std::ranges::none_of(group.resources, [](const Resource& resource) {
     return has_failed(resource) && (resource.restart_action != 2 || resource.fails_alone);
