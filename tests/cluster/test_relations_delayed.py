@@ -131,6 +131,32 @@ def test_a_displaced_group_without_another_node_fails_no_move(s, relations):
     s.await_running("db.n2 app.n1")
 
 
+def test_a_stranded_follower_with_a_failed_resource_fails_no_move(s):
+    s.add("db", "n1")
+    s.add("app", "n2", "ApartFrom=db")
+    s.add("f", None, "SameNodeAs=app", x="PossibleOwners=n2", y="RestartAction=0")
+    s.run("resource fail y")
+    s.await_running("db.n1 app.n2 x.n2")
+    s.run("group move db n2")
+    s.await_running("db.n2 app.n1")
+
+
+def test_a_pinned_rival_of_a_follower_fails_no_move(s):
+    s.add("db", "n1")
+    s.add("f", None, "SameNodeAs=db")
+    s.add("app", "n2", "ApartFrom=f Requires=db", app="PossibleOwners=n2")
+    s.run("group move db n2")
+    s.await_running("db.n2 f.n2")
+
+
+def test_a_veto_of_the_only_other_node_delays_no_move(s):
+    s.add("db", "n1")
+    s.add("app", "n2", "ApartFrom=db")
+    s.run("resource feedback app --node n1 --veto --seconds 3000")
+    s.run("group move db n2")
+    s.await_running("db.n2")
+
+
 def test_a_provider_of_a_failed_resource_avoids_its_class(s):
     s.run("cluster set ClusterEnforcedAntiAffinity=1")
     s.add("a", "n1", "AntiAffinityClassNames=k", base="", top="Dependencies=base RestartAction=0")

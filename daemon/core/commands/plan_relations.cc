@@ -254,16 +254,19 @@ void Planner::note_displaced(const Situation& now, const std::string& group, Nod
       if (note_stopped(name, true)) note_dependents(name, true);
   }
   for (size_t i = known; i < plan_.stopped.size(); ++i) plan_.wait.displaced.insert(plan_.stopped[i]);
+  plan_.wait.displaced_at_ms = context_.wall_time_ms;
 }
 
+// The first note of a group counts: a follower must run again, and a displaced dependent may stay offline.
 void Planner::note_move(const Situation& now, const std::string& group, NodeId to) {
-  const failover::GroupLinks& links = now.relations().of(group);
-  if (failover::takes_room(tree_, group, context_.members)) note_displaced(now, group, to);
+  const auto& followers = now.relations().of(group).followers;
+  std::vector<std::string> arriving;
+  if (failover::takes_room(tree_, group, context_.members)) arriving.push_back(group);
+  for (const auto& follower : followers)
+    if (note_stopped(follower, true)) arriving.push_back(follower);
+  for (const auto& name : arriving) note_displaced(now, name, to);
   note_dependents(group, true);
-  for (const auto& follower : links.followers) {
-    if (note_stopped(follower, true)) note_displaced(now, follower, to);
-    note_dependents(follower, true);
-  }
+  for (const auto& follower : followers) note_dependents(follower, true);
 }
 
 }  // namespace holdfast::core

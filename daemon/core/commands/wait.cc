@@ -166,13 +166,14 @@ WaitResult group_runs(const Tree& tree, NodeSet members, const Wait& wait, const
 WaitResult others_run(const Tree& tree, NodeSet members, const Wait& wait) {
   auto out = reached();
   for (const auto& name : wait.others) {
+    if (wait.displaced.contains(name) && !failover::is_running(tree, name, members) &&
+        !lasting_stop_cause(tree, name, members, wait.displaced_at_ms).empty())
+      continue;
     const auto group = failover::read_group(tree, name);
     WaitResult result = group_runs(tree, members, wait, name);
     const bool is_stopped = failover::is_stopped(tree, tree.resources_of(name), members);
     if (const auto cause = is_stopped ? lasting_stop_cause(tree, name, members) : ""; !cause.empty())
-      result = wait.displaced.contains(name)
-                   ? reached()
-                   : failed(fmt::format("group '{}' does not run again: {}", name, cause));
+      result = failed(fmt::format("group '{}' does not run again: {}", name, cause));
     else if (group.exists && group.owner != failover::read_group(tree, failover::leader_of(tree, name)).owner)
       result = pending(fmt::format("group '{}' has not followed yet", name));
     if (result.kind == WaitResult::Kind::pending) return result;

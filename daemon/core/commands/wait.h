@@ -34,8 +34,9 @@ struct Wait {
   std::vector<std::string> others = {};  // Groups that ran before the command, and must run again.
   std::set<std::string> excused = {};    // The resources of these groups that were down before the command.
   std::string survivor = {};             // The identity of the half on which the mirror `object` must start.
-  std::set<std::string> displaced =
-      {};  // The `others` that give way. They stay offline if they have no node.
+  // The `others` that give way. They stay offline if they have no node, given the vetoes at that wall time.
+  std::set<std::string> displaced = {};
+  uint64_t displaced_at_ms = 0;
 
   bool starts_resources() const {
     return kind == Kind::group_online || kind == Kind::group_owner || kind == Kind::resource_online ||

@@ -294,12 +294,12 @@ std::string start_ban(const ClusterContext& now, const GroupFacts& group,
   return fmt::format("runs group '{}' of the same anti-affinity class", classmate);
 }
 
-std::string lasting_stop_cause(const Tree& tree, const std::string& group, NodeSet members) {
+std::string lasting_stop_cause(const Tree& tree, const std::string& group, NodeSet members,
+                               uint64_t wall_ms) {
   const Tree::Key& key = tree.key(group_path(group));
   if (!failover::has_relations(key) && key.find(group::AntiAffinityClassNames) == nullptr) return {};
-  constexpr uint64_t after_all_vetoes = UINT64_MAX - 1;
-  const Situation now({tree, members, after_all_vetoes});
-  failover::RelationState state(tree, now.relations(), members, after_all_vetoes);
+  const Situation now({tree, members, wall_ms});
+  failover::RelationState state(tree, now.relations(), members, wall_ms);
   std::set<std::string> seen{group};
   for (std::vector<std::string> open{group}; !open.empty();) {
     const GroupFacts facts = failover::read_group(tree, open.back());
