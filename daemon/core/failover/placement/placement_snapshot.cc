@@ -159,9 +159,11 @@ PlacementQuestion PlacementSnapshot::question(const std::string& group,
     if (auto it = ids_.find(name); it != ids_.end()) q.preferred.push_back(it->second);
   const auto demands = demands_of(resources);
   const auto self = groups_.find(group);
-  // A connectivity move must help the group that causes it, and the unit as a whole.
+  // A connectivity move must help the group that causes it, and the unit as a whole. A move for a follower
+  // must not harm the leader, which would move back at once.
   const std::string& unhealthy = options.follower.empty() ? group : options.follower;
   const uint32_t own_severity = own_connectivity(unhealthy, q.owner).current_severity;
+  const uint32_t leader_severity = own_connectivity(group, q.owner).current_severity;
   const uint32_t unit_severity = connectivity(group, q.owner).current_severity;
   for (const auto& known : nodes_) {
     if (!options.only.is_none() && known.id != options.only) continue;
@@ -176,9 +178,11 @@ PlacementQuestion PlacementSnapshot::question(const std::string& group,
     const GroupConnectivity reported = connectivity(group, node.id);
     node.connectivity = reported.severity;
     if (reported.severity != 0) node.connectivity_text = reported.why;
+    const bool helps_unit =
+        reported.severity < unit_severity && own_connectivity(group, node.id).severity <= leader_severity;
     const bool is_better = reported.confirmed && node.out_of_reach.empty() &&
                            own_connectivity(unhealthy, node.id).severity < own_severity &&
-                           (options.follower.empty() || reported.severity < unit_severity);
+                           (options.follower.empty() || helps_unit);
     if (cause == PlacementCause::connectivity && node.fitness.ok() && !is_better)
       node.fitness = {Unfit::no_better, {}};
     const NodeHere& here = here_[node.id.value];
