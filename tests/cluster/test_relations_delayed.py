@@ -1,4 +1,6 @@
 """Related groups whose starts, stops or moves are delayed."""
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 from administration import create
 from hfcluster import Cluster, wait_for
@@ -154,6 +156,21 @@ def test_a_veto_of_the_only_other_node_delays_no_move(s):
     s.add("app", "n2", "ApartFrom=db")
     s.run("resource feedback app --node n1 --veto --seconds 3000")
     s.run("group move db n2")
+    s.await_running("db.n2")
+
+
+def test_a_move_waits_for_a_rival_whose_veto_expires(s):
+    s.add("first", "n1")
+    s.add("db", "n1")
+    s.add("app", "n2", "ApartFrom=db Dependencies=first")
+    s.run("group offline first")
+    (s.folder / "db.start.waits").touch()
+    s.run("resource feedback app --node n1 --veto --seconds 3")
+    with ThreadPoolExecutor() as pool:
+        move = pool.submit(s.run, "--wait 15 group move db n2", False)
+        wait_for("app has the old node", lambda: s.n1.cluster.owner_of("app", s.n1) == "n1", 30)
+        (s.folder / "db.start.waits").unlink()
+        assert move.result().returncode != 0
     s.await_running("db.n2")
 
 

@@ -162,13 +162,21 @@ WaitResult group_runs(const Tree& tree, NodeSet members, const Wait& wait, const
   return out;
 }
 
+// True if the group runs nothing and has no node, given the vetoes at `wall_ms`.
+bool is_stranded(const Tree& tree, NodeSet members, const std::string& name, uint64_t wall_ms) {
+  if (failover::is_running(tree, name, members)) return false;
+  // If such a veto names the present owner, the group may have got that node after the veto expired.
+  const NodeId owner = failover::read_group(tree, name).owner;
+  return failover::permission_to_start(tree, tree.resources_of(name), owner, wall_ms).ok()
+             ? !lasting_stop_cause(tree, name, members, wall_ms).empty()
+             : !lasting_stop_cause(tree, name, members).empty();
+}
+
 // Reports a failure only when no other group is under way.
 WaitResult others_run(const Tree& tree, NodeSet members, const Wait& wait) {
   auto out = reached();
   for (const auto& name : wait.others) {
-    if (wait.displaced.contains(name) && !failover::is_running(tree, name, members) &&
-        !lasting_stop_cause(tree, name, members, wait.displaced_at_ms).empty())
-      continue;
+    if (wait.displaced.contains(name) && is_stranded(tree, members, name, wait.displaced_at_ms)) continue;
     const auto group = failover::read_group(tree, name);
     WaitResult result = group_runs(tree, members, wait, name);
     const bool is_stopped = failover::is_stopped(tree, tree.resources_of(name), members);
