@@ -178,11 +178,13 @@ PlacementQuestion PlacementSnapshot::question(const std::string& group,
     const GroupConnectivity reported = connectivity(group, node.id);
     node.connectivity = reported.severity;
     if (reported.severity != 0) node.connectivity_text = reported.why;
-    const bool helps_unit =
-        reported.severity < unit_severity && own_connectivity(group, node.id).severity <= leader_severity;
+    const auto helps_unit = [&] {
+      return reported.severity < unit_severity &&
+             own_connectivity(group, node.id).severity <= leader_severity;
+    };
     const bool is_better = reported.confirmed && node.out_of_reach.empty() &&
                            own_connectivity(unhealthy, node.id).severity < own_severity &&
-                           (options.follower.empty() || helps_unit);
+                           (options.follower.empty() || helps_unit());
     if (cause == PlacementCause::connectivity && node.fitness.ok() && !is_better)
       node.fitness = {Unfit::no_better, {}};
     const NodeHere& here = here_[node.id.value];
