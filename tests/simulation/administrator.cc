@@ -185,6 +185,8 @@ void Administrator::clean_up() {
       command("GROUP_MOVE " + key.get(core::resource::Group) + " n" + std::to_string(files->node.value));
   }
   world_.run(Duration::milliseconds(500));
+  // The last apply may have been committed after `seen` was read.
+  if (node() != 0 && tree().exists("unconfirmed")) command("CLUSTER_CONFIRM - -");
 }
 
 }  // namespace holdfast::sim
