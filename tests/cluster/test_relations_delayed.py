@@ -151,6 +151,15 @@ def test_a_pinned_rival_of_a_follower_fails_no_move(s):
     s.await_running("db.n2 f.n2")
 
 
+@pytest.mark.parametrize("relations", ["Requires=a ApartFrom=b", "Requires=b ApartFrom=a"])
+def test_a_dependent_that_gives_way_to_another_group_fails_no_drain(s, relations):
+    s.add("a", "n1")
+    s.add("b", "n1")
+    s.add("app", "n2", relations)
+    assert "'app'" in s.run("node pause n1 --drain").stdout
+    s.await_running("a.n2 b.n2")
+
+
 def test_a_veto_of_the_only_other_node_delays_no_move(s):
     s.add("db", "n1")
     s.add("app", "n2", "ApartFrom=db")

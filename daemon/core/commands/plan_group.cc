@@ -159,7 +159,7 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   for (const auto name : Names{group::MoveFailedOn, group::MoveReason}) drop(key, name);
   for (const auto& follower : now.relations().of(group).followers)
     drop(group_path(follower), group::MoveFailedOn);
-  note_move(now, group, target.id);
+  note_moves(now, {{group, target.id}});
   return {};
 }
 

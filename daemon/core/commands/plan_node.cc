@@ -162,7 +162,7 @@ Status Planner::plan_drain(const NodeRecord& node, Wait::Kind kind) {
     plan_.wait.objects.push_back(name);
     await_return(name);
   }
-  for (const auto& [name, to] : destinations) note_move(now, name, to);
+  note_moves(now, destinations);
   // Without DrainOnShutdown, the groups start only after this node has left, so it cannot wait for them.
   if (kind == Wait::Kind::node_gone && node.id == context_.self &&
       !tree_.get("cluster", cluster::DrainOnShutdown)) {

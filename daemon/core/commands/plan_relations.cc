@@ -258,15 +258,18 @@ void Planner::note_displaced(const Situation& now, const std::string& group, Nod
 }
 
 // The first note of a group counts: a follower must run again, and a displaced dependent may stay offline.
-void Planner::note_move(const Situation& now, const std::string& group, NodeId to) {
-  const auto& followers = now.relations().of(group).followers;
-  std::vector<std::string> arriving;
-  if (failover::takes_room(tree_, group, context_.members)) arriving.push_back(group);
-  for (const auto& follower : followers)
-    if (note_stopped(follower, true)) arriving.push_back(follower);
-  for (const auto& name : arriving) note_displaced(now, name, to);
-  note_dependents(group, true);
-  for (const auto& follower : followers) note_dependents(follower, true);
+void Planner::note_moves(const Situation& now, const std::map<std::string, NodeId>& destinations) {
+  std::vector<std::pair<std::string, NodeId>> arriving;
+  for (const auto& [group, to] : destinations) {
+    if (failover::takes_room(tree_, group, context_.members)) arriving.emplace_back(group, to);
+    for (const auto& follower : now.relations().of(group).followers)
+      if (note_stopped(follower, true)) arriving.emplace_back(follower, to);
+  }
+  for (const auto& [group, to] : arriving) note_displaced(now, group, to);
+  for (const auto& [group, to] : destinations) {
+    note_dependents(group, true);
+    for (const auto& follower : now.relations().of(group).followers) note_dependents(follower, true);
+  }
 }
 
 }  // namespace holdfast::core

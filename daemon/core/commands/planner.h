@@ -93,7 +93,7 @@ class Planner {
   Status check_required_groups();
   // Adds the running groups that stop with `group` to the plan. With `returns`, the command waits for them.
   void note_dependents(const std::string& group, bool returns);
-  void note_move(const Situation& now, const std::string& group, NodeId to);
+  void note_moves(const Situation& now, const std::map<std::string, NodeId>& destinations);
   void note_displaced(const Situation& now, const std::string& group, NodeId node);
   void excuse_new_resources();
   void await_return(const std::string& group);
