@@ -53,14 +53,15 @@ Duration Services::wall_clock_spread() const {
 }
 
 // A mixed history sets neither TimeZone nor FailbackDays.
-bool Services::is_outside_failback_window(const core::Tree::Key& group) const {
+int Services::clocks_outside_failback_window(const core::Tree::Key& group) const {
   const auto start = number_if_set(group, "FailbackWindowStart"),
              end = number_if_set(group, "FailbackWindowEnd");
-  if (!start || !end || *start == *end) return false;
+  if (!start || !end || *start == *end) return 0;
   const auto hours_since_start = [&](uint64_t hour) { return (hour + 24 - *start) % 24; };
+  int count = 0;
   for (int node = 1; node <= world_.nodes(); ++node)
-    if (hours_since_start(world_.machine(node).wall_ms() / 3'600'000) >= hours_since_start(*end)) return true;
-  return false;
+    if (hours_since_start(world_.machine(node).wall_ms() / 3'600'000) >= hours_since_start(*end)) ++count;
+  return count;
 }
 
 Services::Resource Services::read_resource(const core::Tree& tree, const std::string& name) const {
@@ -118,7 +119,9 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
   group.avoids = join(key.list("PreferApartFrom"));
   group.failover_threshold = number_if_set(key, "FailoverThreshold");
   group.fails_back = key.number("AutoFailbackType") != 0;
-  group.is_outside_failback_window = is_outside_failback_window(key);
+  const int clocks_outside = clocks_outside_failback_window(key);
+  group.is_outside_failback_window = clocks_outside > 0;
+  group.has_disputed_failback_window = clocks_outside > 0 && clocks_outside < world_.nodes();
   group.has_health_program = !key.text("HealthProgram").empty();
   group.dependencies = facts.dependencies;
   group.owner = static_cast<int>(facts.owner.value);

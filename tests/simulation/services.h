@@ -50,7 +50,8 @@ class Services {
     std::optional<uint64_t> failover_threshold;
     bool is_wanted = false, fails_back = false, has_health_program = false;
     std::vector<std::string> dependencies;
-    bool is_outside_failback_window = false;  // on at least one wall clock
+    bool is_outside_failback_window = false;    // on at least one wall clock
+    bool has_disputed_failback_window = false;  // The window is open on only some wall clocks.
     int owner = 0;
     int driven_from = 0;  // the previous owner, if a failed resource or ApartFrom caused the last move
     uint64_t generation = 0, failovers = 0, failbacks = 0, retries = 0;
@@ -124,7 +125,7 @@ class Services {
   Group read_group(const core::Tree& tree, const std::string& name) const;
   Resource read_resource(const core::Tree& tree, const std::string& name) const;
   uint64_t earliest_wall_ms() const;
-  bool is_outside_failback_window(const core::Tree::Key& group) const;
+  int clocks_outside_failback_window(const core::Tree::Key& group) const;
   bool are_related(const Group& a, const Group& b) const;
 
   World& world_;
