@@ -107,7 +107,10 @@ void AvailableRule::note_proven_nodes(const Group& group) {
   // The group can fail on a node, and leave it, between two observations.
   const uint64_t moves = group.generation - std::exchange(run.generation, group.generation);
   if (moves > 1) run.proven_on.clear();
-  if (moves != 0) run.proven_on.erase(group.driven_from);
+  if (moves != 0) {
+    run.proven_on.erase(group.driven_from);
+    run.proven_on.erase(services_.root(group).driven_from);  // The failure of a leader counts for its unit.
+  }
   const int node = services_.node_of(group);
   if (std::exchange(run.node, node) != node || !services_.is_up(node) || group.is_exempt) run.since = now;
   // A later attempt counts as a failure until the group has run well again.
