@@ -92,6 +92,16 @@ class ImaginedCluster {
  private:
   void apply(const Transaction& transaction) { tree_.apply(transaction, Sequence{++sequence_}); }
 
+  // A planned stop waits for the dependents, and the scheduler may place other groups in the meantime.
+  bool awaits_dependents(failover::RelationState& related, const failover::GroupFacts& group) const {
+    const auto stops_first = [&](const failover::GroupFacts& other) {
+      return !other.failed && !other.released() && failover::is_running(tree_, other.name, now_.members) &&
+             !related.stop_cause(other.name).empty();
+    };
+    return std::ranges::any_of(related.stoppable_dependents(group), stops_first) &&
+           related.will_stop(group.name) && !related.stops_unplanned(group);
+  }
+
   // Acts as the executors would without any failure.
   void obey() {
     Edit edit;
@@ -110,6 +120,7 @@ class ImaginedCluster {
       if (!group.exists || !now_.members.contains(group.owner)) continue;
       const std::string cause = group.maintenance ? "" : related.stop_cause(name);
       if (!cause.empty()) interruptions_.try_emplace(name, cause);
+      if (awaits_dependents(related, group)) continue;
       if (group.moving() && !group.released())
         edit.set(group_path(name), group::ReleasedGeneration, group.generation);
       if (group.moving() || group.failed || failover::awaits_cold_start(tree_, group)) continue;
