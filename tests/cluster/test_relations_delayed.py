@@ -160,6 +160,26 @@ def test_a_dependent_that_gives_way_to_another_group_fails_no_drain(s, relations
     s.await_running("a.n2 b.n2")
 
 
+def test_a_preview_warns_of_a_dependent_that_may_not_start_again(s):
+    s.add("db", "n2")
+    s.add("app", "n1", "Requires=db")
+    s.add("web", "n1", "Requires=app")
+    s.run("resource feedback app --node n1 --veto --seconds 3000")
+    preview = s.run("whatif --fail n2").stdout
+    assert "group 'app' would stay offline: node 'n1'" in preview and "group 'web' would stay offline" in preview
+    s.lose_n2()
+    s.await_running("db.n1")
+
+
+def test_a_preview_restarts_no_group_with_a_resource_in_maintenance(s):
+    s.add("db", "n2")
+    s.add("web", "n1", "Requires=db")
+    s.run("cluster maintenance resource:web")
+    assert "'web' would" not in s.run("whatif --drain n2").stdout
+    s.run("node pause n2 --drain")
+    assert s.order() == ["stop db", "start db"]
+
+
 def test_a_veto_of_the_only_other_node_delays_no_move(s):
     s.add("db", "n1")
     s.add("app", "n2", "ApartFrom=db")

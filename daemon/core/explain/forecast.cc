@@ -15,6 +15,7 @@
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"
 #include "model/state/facts.h"
+#include "model/state/group_state.h"
 
 namespace holdfast::core {
 namespace {
@@ -79,10 +80,13 @@ class ImaginedCluster {
       if (failover::is_stopped(around_.tree, around_.tree.resources_of(name), around_.members) ||
           !failover::should_run(tree_, name))
         continue;
-      const std::string path = group_path(name);
+      const auto group = failover::read_group(tree_, name);
       if (const std::string& cause = related.stop_cause(name); !cause.empty())
         out->add_warnings(fmt::format("group '{}' would stay offline: {}", name, cause));
-      else if (tree_.get(path, group::Owner) == around_.tree.get(path, group::Owner))
+      else if (const std::string ban = start_ban(now_, group, tree_.resources_of(name)); !ban.empty())
+        out->add_warnings(fmt::format("group '{}' would stay offline: node '{}' {}", name,
+                                      node_name(tree_, group.owner), ban));
+      else if (group.owner.value == around_.tree.get(group_path(name), group::Owner))
         out->add_warnings(fmt::format("group '{}' would restart: {}", name, first_cause));
     }
   }
@@ -93,13 +97,14 @@ class ImaginedCluster {
   void apply(const Transaction& transaction) { tree_.apply(transaction, Sequence{++sequence_}); }
 
   // A planned stop waits for the dependents, and the scheduler may place other groups in the meantime.
+  // The stop for an outage is not delayed, because the outage may end in the next turn.
   bool awaits_dependents(failover::RelationState& related, const failover::GroupFacts& group) const {
     const auto stops_first = [&](const failover::GroupFacts& other) {
       return !other.failed && !other.released() && failover::is_running(tree_, other.name, now_.members) &&
              !related.stop_cause(other.name).empty();
     };
     return std::ranges::any_of(related.stoppable_dependents(group), stops_first) &&
-           related.will_stop(group.name) && !related.stops_unplanned(group);
+           related.will_stop(group.name) && !related.stops_unplanned(group) && !related.lacks_required(group);
   }
 
   // Acts as the executors would without any failure.
@@ -118,7 +123,8 @@ class ImaginedCluster {
       const auto resources = tree_.resources_of(name);
       const auto group = failover::read_group(tree_, name);
       if (!group.exists || !now_.members.contains(group.owner)) continue;
-      const std::string cause = group.maintenance ? "" : related.stop_cause(name);
+      const bool is_exempt = group.maintenance || !running_in_maintenance(tree_, resources).empty();
+      const std::string cause = is_exempt ? "" : related.stop_cause(name);
       if (!cause.empty()) interruptions_.try_emplace(name, cause);
       if (awaits_dependents(related, group)) continue;
       if (group.moving() && !group.released())
