@@ -46,7 +46,7 @@ class MixedHistory final : public Driver {
   struct Preview {
     api::Forecast forecast;
     TruthfulRule::Before before;
-    uint64_t recoveries = 0;
+    std::set<std::string> recoveries;
   };
   // The events since the cluster was last at rest.
   struct Phase {
@@ -266,13 +266,18 @@ class MixedHistory final : public Driver {
     if (is_predictable()) answer = query(world_.any_member(), std::move(request));
     begin_event(is_fault);
     if (answer && answer->has_forecast() && world_.any_member() != 0)
-      phase_.preview = Preview{answer->forecast(), truthful_.record(), count_recoveries()};
+      phase_.preview = Preview{answer->forecast(), truthful_.record(), latest_recoveries()};
   }
 
-  uint64_t count_recoveries() const {
-    uint64_t count = 0;
-    for (const auto& [name, group] : services_.groups()) count += group.failovers + group.retries;
-    return count;
+  // Identifies the last failover and retry of each group. The counts alone can restart at the same value.
+  std::set<std::string> latest_recoveries() const {
+    std::set<std::string> found;
+    for (const auto& [name, group] : services_.groups()) {
+      if (group.failovers != 0)
+        found.insert(fmt::format("{} failover {} since {}", name, group.failovers, group.failovers_since_ms));
+      if (group.retries != 0) found.insert(fmt::format("{} retry {}", name, group.retries));
+    }
+    return found;
   }
 
   std::set<int> nodes_stopped_by(const Command& command) {
@@ -404,7 +409,7 @@ class MixedHistory final : public Driver {
   void check_preview() {
     // No preview can know of a needless stop, or of a resource that fails.
     if (!phase_.preview || undisturbed_.causes.is_everywhere ||
-        count_recoveries() > phase_.preview->recoveries || has_lasting_failure())
+        !std::ranges::includes(phase_.preview->recoveries, latest_recoveries()) || has_lasting_failure())
       return;
     const auto preview = *phase_.preview;
     // A preview includes failbacks and separations, which wait for a minute.

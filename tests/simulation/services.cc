@@ -129,6 +129,7 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
       key.text("Reason").starts_with(fmt::format("node 'n{}' has group ", key.number("PreviousOwner"))))
     group.driven_from = static_cast<int>(key.number("PreviousOwner"));
   group.failovers = key.number("FailoverCount");
+  group.failovers_since_ms = key.number("FailoverSince");
   group.failed_on = nodes_in(key, "FailedOn");
   group.tried_on = nodes_in(key, "TriedOn");
   group.move_failed_on = nodes_in(key, "MoveFailedOn");

@@ -55,9 +55,10 @@ class Services {
     int owner = 0;
     int driven_from = 0;  // the previous owner, if a failed resource or ApartFrom caused the last move
     uint64_t generation = 0, failovers = 0, failbacks = 0, retries = 0;
-    std::set<int> failed_on;       // A relation does not move the group back to these nodes.
-    std::set<int> tried_on;        // The failed resource has failed on these nodes too.
-    std::set<int> move_failed_on;  // A planned move to these nodes has failed recently.
+    uint64_t failovers_since_ms = 0;  // the wall time from which `failovers` counts
+    std::set<int> failed_on;          // A relation does not move the group back to these nodes.
+    std::set<int> tried_on;           // The failed resource has failed on these nodes too.
+    std::set<int> move_failed_on;     // A planned move to these nodes has failed recently.
     std::set<int> retried_on;  // A return of these nodes causes no further retry before the next timed retry.
     bool has_failed = false, is_moving = false, may_return = false;
     // Maintenance, a failed stop, a repair or AwaitReset may rightly keep the group where it is.
