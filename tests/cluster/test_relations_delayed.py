@@ -180,6 +180,19 @@ def test_a_preview_restarts_no_group_with_a_resource_in_maintenance(s):
     assert s.order() == ["stop db", "start db"]
 
 
+def test_a_stopped_resource_in_maintenance_hides_no_restart_from_a_preview(s):
+    s.add("db", "n1")
+    s.add("app", "n1", "Requires=db", a="", b="")
+    s.run("node stop n2")
+    s.n1.cluster.wait_members([s.n1])
+    s.run("group set db PreferredOwners=n2 AutoFailbackType=Allow")
+    s.run("group offline app")
+    s.run("cluster maintenance resource:b")
+    s.run("group online app --wait 0")
+    s.await_running("db.n1 a.n1")
+    wait_for("the preview names the restart", lambda: "'app' would restart" in s.run("whatif --start n2").stdout, 10)
+
+
 def test_a_veto_of_the_only_other_node_delays_no_move(s):
     s.add("db", "n1")
     s.add("app", "n2", "ApartFrom=db")

@@ -140,6 +140,7 @@ class ImaginedCluster {
       const std::set<std::string> wanted(in_order.begin(), in_order.end());
       for (const auto& resource : resources) {
         const std::string key = resource_path(resource);
+        if (tree_.get(key, resource::Maintenance)) continue;
         const uint64_t state = wanted.contains(resource) && cause.empty() ? 2 : 3;
         if (tree_.get(key, resource::StateGeneration) != group.generation ||
             tree_.get(key, resource::State) != state)
