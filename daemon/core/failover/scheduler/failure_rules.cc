@@ -128,6 +128,15 @@ bool is_starting(const Subject& s, const std::string& name) {
           lasting_stop_cause(s.tree, name, s.now.members).empty());
 }
 
+// True if a start is in progress. A resource is still Offline while its checkpointed files are restored.
+bool is_halfway(const Subject& s, const std::string& name) {
+  const GroupState state = derive_group_state(s.tree, name, s.now.members);
+  return state == GroupState::pending ||
+         (state == GroupState::partial_online &&
+          !failover::runs_as_wanted(s.tree, failover::read_group(s.tree, name), s.now.members,
+                                    s.now.wall_ms));
+}
+
 // The nodes that failed before a timed retry brought the unit here. Empty unless that attempt is in progress,
 // because an unhealthy node must never keep a unit that runs or has failed.
 NodeSet tried_before_attempt(const Subject& s) {
@@ -136,8 +145,7 @@ NodeSet tried_before_attempt(const Subject& s) {
     const Tree::Key& key = s.tree.key(group_path(name));
     if (key.get(group::Retries) == 0 || !NodeSet(key.get(group::RetriedOn)).contains(s.group.owner)) continue;
     const auto runs = [&](const auto& member) { return failover::is_running(s.tree, member, s.now.members); };
-    if (derive_group_state(s.tree, name, s.now.members) == GroupState::pending ||
-        (is_starting(s, name) && std::ranges::none_of(unit_of(s), runs)))
+    if (is_halfway(s, name) || (is_starting(s, name) && std::ranges::none_of(unit_of(s), runs)))
       nodes = nodes | NodeSet(key.get(group::TriedOn));
   }
   return nodes;
