@@ -171,3 +171,24 @@ def test_a_group_that_fails_on_an_unhealthy_node_leaves_it_in_spite_of_a_rival()
         n2.sh("touch /run/sick; rmdir /run/data")
         os.kill(programs.find("db")[1], signal.SIGKILL)
         programs.await_nodes(db="n1")
+
+
+def test_a_retried_group_leaves_an_unhealthy_node_although_a_stopped_resource_is_in_maintenance():
+    with Cluster(2, journals=True) as c:
+        n1, n2 = c.nodes
+        programs = Programs(c)
+        programs.add("shop", HEALTH, "HealthInterval=1", resources={"db": QUICK_RETRY, "helper": ["Dependencies=db"]})
+        await_proven(n1, "db", "helper")
+        break_everywhere(programs, "db")
+        wait_for("a timed retry has failed on n1", lambda: all(stored(n1, "shop", name) for name in ("Retries", "Failed"))
+                 and int(stored(n1, "shop", "RetriedOn") or 0) == 1, 60)
+        n2.sh("rm /run/db.broken")
+        programs.await_nodes(db="n2", helper="n2")
+        n1.cli("resource", "set", "db", "RestartThreshold=100", "RestartDelay=3s")
+        os.kill(programs.find("db")[1], signal.SIGKILL)
+        wait_for("the helper has stopped", lambda: n1.json("db", "get", "resources/helper")["State"] == 3)
+        n1.cli("cluster", "maintenance", "resource:helper")
+        programs.await_nodes(db="n2", helper=None)
+        n1.sh("rm /run/db.broken")
+        n2.sh("touch /run/sick")
+        programs.await_nodes(db="n1")

@@ -131,10 +131,12 @@ bool is_starting(const Subject& s, const std::string& name) {
 // True if a start is in progress. A resource is still Offline while its checkpointed files are restored.
 bool is_halfway(const Subject& s, const std::string& name) {
   const GroupState state = derive_group_state(s.tree, name, s.now.members);
-  return state == GroupState::pending ||
-         (state == GroupState::partial_online &&
-          !failover::runs_as_wanted(s.tree, failover::read_group(s.tree, name), s.now.members,
-                                    s.now.wall_ms));
+  if (state != GroupState::partial_online) return state == GroupState::pending;
+  const auto is_in_maintenance = [&](const std::string& resource) {
+    return s.tree.get(resource_path(resource), resource::Maintenance);
+  };
+  return std::ranges::none_of(s.tree.resources_of(name), is_in_maintenance) &&
+         !failover::runs_as_wanted(s.tree, failover::read_group(s.tree, name), s.now.members, s.now.wall_ms);
 }
 
 // The nodes that failed before a timed retry brought the unit here. Empty unless that attempt is in progress,
