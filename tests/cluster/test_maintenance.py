@@ -190,3 +190,18 @@ def test_a_node_that_is_alone_keeps_its_resources():
             assert runs(pid) and pid_of(node, "app") == pid
         node.stop()
         assert not runs(pid) and not node.monitor_pids()
+
+
+def test_ending_the_maintenance_just_after_a_restart_suspends_nothing(web):
+    first = web.nodes[0]
+    # With slow heartbeats, the command arrives before the first lease.
+    first.cli("cluster", "set", "HeartbeatIntervalMs=1000", "HeartbeatTimeoutMs=5000", "LeaseMarginMs=1000", "MonitorSilenceMs=6000")
+    pid = pid_of(first, "web-srv")
+    for _ in range(3):
+        begin(first, "10m")
+        restart(first)
+        first.start()
+        web.wait_members(web.nodes)
+        first.cli("node", "maintenance", first.name, "--off")
+        assert runs(pid)
+    assert "RESOURCE_HELD" not in first.log.read_text()

@@ -54,7 +54,14 @@ void Maintenance::look_at_own(Instant now) {
 void Maintenance::change_own(uint64_t seconds, Instant now) {
   const Duration length = length_of(seconds);
   const Instant until = now + length;  // MNT1
-  if (until < lease_enforcement_.prolonged_until()) lease_enforcement_.prolong(until);
+  if (until < lease_enforcement_.prolonged_until()) {
+    // A node that has just rejoined has no lease yet, so its resources still depend on the prolongation.
+    if (now >= membership_.lease_until()) {
+      look_at_ = std::min(look_at_, now + membership_.timing().heartbeat_interval);
+      return;
+    }
+    lease_enforcement_.prolong(until);
+  }
   if (!lease_enforcement_.confirmed()) return;  // MNT2
   const Tree& tree = host_.database();
   const std::string own = node_path(host_.self()), name = "node '" + node_name(tree, host_.self()) + "'";
