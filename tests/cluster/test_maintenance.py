@@ -14,6 +14,7 @@ from conftest import REPEAT
 from hfcluster import BUILD, Cluster, Node, wait_for
 from scenario import make_group, never_twice, online_on
 
+SLOW_HEARTBEATS = ["HeartbeatIntervalMs=1000", "HeartbeatTimeoutMs=5000", "LeaseMarginMs=1000", "MonitorSilenceMs=6000"]
 ECHO = """
 import socket, sys
 server = socket.create_server((sys.argv[1], 9000))
@@ -195,7 +196,7 @@ def test_a_node_that_is_alone_keeps_its_resources():
 def test_ending_the_maintenance_just_after_a_restart_suspends_nothing(web):
     first = web.nodes[0]
     # With slow heartbeats, the command arrives before the first lease.
-    first.cli("cluster", "set", "HeartbeatIntervalMs=1000", "HeartbeatTimeoutMs=5000", "LeaseMarginMs=1000", "MonitorSilenceMs=6000")
+    first.cli("cluster", "set", *SLOW_HEARTBEATS)
     pid = pid_of(first, "web-srv")
     for _ in range(3):
         begin(first, "10m")
@@ -205,3 +206,36 @@ def test_ending_the_maintenance_just_after_a_restart_suspends_nothing(web):
         first.cli("node", "maintenance", first.name, "--off")
         assert runs(pid)
     assert "RESOURCE_HELD" not in first.log.read_text()
+
+
+def test_a_crash_just_after_a_shorter_maintenance_fails_over_at_the_new_end(web):
+    first, second = web.nodes
+    first.cli("cluster", "set", *SLOW_HEARTBEATS)
+    pid = pid_of(first, "web-srv")
+    begin(first, "10m")
+    restart(first)  # The heartbeats of the join tell the other node about the long maintenance.
+    first.start()
+    web.wait_members(web.nodes)
+    begin(first, "10s")
+    first.kill_service()
+    wait_for("the other node has the address", lambda: second.has_address(web.address), 60)
+    assert not runs(pid)
+
+
+def test_a_stop_before_the_rejoin_moves_the_groups(web):
+    first, second = web.nodes
+    pid = pid_of(first, "web-srv")
+    begin(first, "10m")
+    restart(first)
+    web.wait_members([second])
+    first.block(second)
+    first.start()
+    wait_for("holdfastd answers", lambda: first.status()["phase"])
+    first.signal_service(signal.SIGTERM)
+    wait_for("holdfastd has the signal", lambda: "stopping: " in first.log.read_text())
+    first.unblock()
+    assert first.process.wait(60) == 0
+    first.process = None
+    wait_for("the other node has the address", lambda: second.has_address(web.address))
+    assert not runs(pid)
+    assert second.json("node", "show", "n1")["maintenance_until_ms"] == 0

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "model/state/node_maintenance.h"
+
 namespace holdfast::sim {
 namespace {
 
@@ -88,6 +90,35 @@ class Procedures {
     expect("a group with a resource in maintenance stays online", [&] { return world_.is_online("g1"); });
   }
 
+  void maintenance_ends_after_restart() {
+    const int owner = restart_owner_in_maintenance();
+    if (owner == 0) return;
+    expect("a node in maintenance rejoins", [&] { return world_.together(); });
+    forbid(fmt::format("n{} RESOURCE_HELD", owner),
+           [&] { command(fmt::format("NODE_MAINTENANCE n{} - Seconds=0", owner)); });
+    expect_end_of_maintenance(owner);
+  }
+
+  void stop_after_restart_in_maintenance() {
+    const int owner = restart_owner_in_maintenance();
+    if (owner == 0) return;
+    world_.run(Duration::milliseconds(1));
+    act("shutdown " + std::to_string(owner));
+    expect("holdfastd stops", [&] { return !world_.service(owner).running(); });
+    expect_end_of_maintenance(owner);
+  }
+
+  void crash_after_shorter_maintenance() {
+    const int owner = put_owner_in_maintenance();
+    if (owner == 0) return;
+    admin_.command(fmt::format("NODE_MAINTENANCE n{} - Seconds=10", owner));
+    expect("a maintenance becomes shorter", [&] {
+      return admin_.tree().get(core::node_path(id_of(owner)), core::node::MaintenanceSeconds) == 10;
+    });
+    act("kill " + std::to_string(owner));
+    expect_end_of_maintenance(owner);
+  }
+
   // The undo would delete a group that has got another resource meanwhile.
   void refused_undo() {
     for (const int id : nodes_)
@@ -151,6 +182,31 @@ class Procedures {
     during();
     world_.on_trace = nullptr;
   }
+  static NodeId id_of(int node) { return NodeId{static_cast<uint64_t>(node)}; }
+  // Returns the owner of g1, or 0 if the cluster has refused the maintenance.
+  int put_owner_in_maintenance() {
+    if (!world_.is_online("g1")) return 0;
+    const auto owner = static_cast<int>(admin_.tree().get("groups/g1", core::group::Owner));
+    command(fmt::format("NODE_MAINTENANCE n{} - Seconds=600", owner));
+    return core::in_maintenance(admin_.tree(), id_of(owner)) ? owner : 0;
+  }
+  int restart_owner_in_maintenance() {
+    const int owner = put_owner_in_maintenance();
+    if (owner == 0) return 0;
+    act("restart " + std::to_string(owner));
+    wait(10);
+    admin_.start(owner);
+    return owner;
+  }
+  void expect_end_of_maintenance(int node) {
+    expect("a node maintenance ends early", [&] {
+      return std::ranges::any_of(nodes_, [&](int id) {
+        const core::Core* member = world_.service(id).core();
+        return member != nullptr && member->takes_part() &&
+               !core::in_maintenance(member->tree(), id_of(node));
+      });
+    });
+  }
   void restore_device(const std::string& device) {
     act("power-off " + std::to_string(first()));
     world_.service(first()).configure_quorum_device(device);
@@ -171,6 +227,9 @@ void run_procedure(World& world, Administrator& administrator, uint64_t seed) {
                                      &Procedures::quorum_onto_data_disk,
                                      &Procedures::slower_timing,
                                      &Procedures::drain_with_resource_in_maintenance,
+                                     &Procedures::maintenance_ends_after_restart,
+                                     &Procedures::stop_after_restart_in_maintenance,
+                                     &Procedures::crash_after_shorter_maintenance,
                                      &Procedures::refused_undo,
                                      &Procedures::changed_type,
                                      &Procedures::stop_without_quorum_lun};

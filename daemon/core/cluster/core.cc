@@ -345,7 +345,7 @@ void Core::handle(const StopRequested& e) {
 }
 
 void Core::begin_stopping(const std::string& reason) {
-  life_ = Stopping{reason, now_ + stop_limit(), now_ + stop_notice_max};
+  life_ = Stopping{reason, now_ + stop_limit(), now_ + stop_notice_max, now_ + stop_join_max};
   membership_.set_stopping();
   fencing_.promises().look_again();
 }
@@ -474,9 +474,17 @@ void Core::continue_stopping() {
   }
   const bool drained = can_leave(*stopping);
   const bool outside = membership_.phase() == Phase::joining || membership_.phase() == Phase::forming;
+  // Only a member can end its maintenance. Otherwise the groups would stay down until the maintenance expires.
+  if (outside && failover_.on_probation() && now_ < stopping->join_until) return;
   if (!drained && !outside && now_ < stopping->deadline) return;
   if (!drained && !outside)
     out_.trace.push_back("The orderly stop timed out, so the resources are stopped by force");
+  if (now_ < lease_enforcement_.prolonged_until())
+    out_.trace.push_back(
+        fmt::format("Cannot end the node maintenance: the cluster did not confirm the stop, so the groups "
+                    "stay down. When "
+                    "holdfastd has exited, run on another node: holdfast node maintenance {} --off --force",
+                    config_.node_name));
   Leaving& leaving = begin_leaving(std::string(stopping->reason));
   const std::string reason = leaving.reason;
   if (membership_.view().members.size() > 1 || !drained) leaving.quorum = Leaving::Quorum::resigned;

@@ -88,13 +88,15 @@ void Maintenance::look_at_other(const NodeRecord& node, Instant now) {
   const bool may_propose = host_.ready() && host_.is_locker() && !proposing_;
   const bool member = host_.members().contains(node.id);
   if (in_maintenance(host_.database(), node.id)) {
+    const Duration length = with_drift(length_of(key.get(node::MaintenanceSeconds)));
     Seen& seen = seen_[node.id];
     if (seen.changes != key.get(node::MaintenanceChanges) || seen.until_ms != key.get(node::MaintenanceUntil))
-      seen = {key.get(node::MaintenanceChanges), key.get(node::MaintenanceUntil),
-              now + with_drift(length_of(key.get(node::MaintenanceSeconds)))};
+      seen = {key.get(node::MaintenanceChanges), key.get(node::MaintenanceUntil), now + length};
     Instant over_at = seen.over_at;
+    // A node shortens its prolongation before it proposes the shorter length. A heartbeat with more time than
+    // the recorded length is therefore outdated.
     if (const auto peer = membership_.peers().find(node.id); peer != membership_.peers().end())
-      over_at = std::max(over_at, peer->second.prolonged_until);
+      over_at = std::max(over_at, std::min(peer->second.prolonged_until, peer->second.received_at + length));
     if (!member) over_at = over_at + failover::time_to_suspend(host_.database(), node.id);
     if (now < over_at) {
       look_at_ = std::min(look_at_, over_at);

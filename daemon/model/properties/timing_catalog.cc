@@ -146,6 +146,7 @@ constexpr FixedTime fixed[] = {
   {"maintenance_min", maintenance_min, "Shortest node maintenance", "daemon/core/commands/plan_maintenance.cc"},
   {"maintenance_max", maintenance_max, "Longest node maintenance", "daemon/core/commands/plan_maintenance.cc"},
   {"restart_allowance", restart_allowance, "Minimum remaining maintenance time for a restart that keeps groups running", "daemon/core/cluster/core.cc"},
+  {"stop_join_max", stop_join_max, "A stopping node waits until it has joined and can end its maintenance", "daemon/core/cluster/core.cc"},
   {"reset_allowance", reset_allowance, "Part of reset_wait for the reset itself", "daemon/model/properties/bounds.h"},
   {"fence_member_after", fence_member_after, "How long a stop must keep failing before its node is fenced", "daemon/core/fencing/power_fencing.cc"},
   {"fence_test_interval", fence_test_interval, "Pause between two tests of a fence device that reports \"on\"", "daemon/core/fencing/fence_trust.cc"},
