@@ -62,6 +62,14 @@ class Service final : private Supervisor::Host {
     });
   }
 
+  bool has_adoptable_monitors() override { return !adopted_->monitors.empty(); }
+
+  void ask_incarnation_to_stop(bool is_restart) override {
+    if (!node_) return;
+    node_->runtime().deliver(core::StopRequested{
+        is_restart ? "holdfastd is restarting" : "holdfastd was asked to stop", is_restart});
+  }
+
   Status start_incarnation(FailedStopsByDirectory left) override {
     HOLDFAST_TRY(const auto credentials, pki::load_credentials(supervisor_.config().tls_dir));
     node_ = std::make_unique<Node>(io_, supervisor_, credentials, std::move(adopted_->monitors));
@@ -102,12 +110,8 @@ class Service final : private Supervisor::Host {
   void wait_for_signal() {
     signals_.async_wait([this](asio::error_code error, int signal) {
       if (error) return;
-      const bool restart = signal == SIGINT;  // RestartKillSignal= of the unit
       notify("STOPPING=1");
-      supervisor_.stop();
-      if (node_)
-        node_->runtime().deliver(core::StopRequested{
-            restart ? "holdfastd is restarting" : "holdfastd was asked to stop", restart});
+      supervisor_.stop(signal == SIGINT);  // RestartKillSignal= of the unit
       wait_for_signal();
     });
   }

@@ -178,9 +178,14 @@ class Node:
     def sh(self, script: str) -> str:
         return self.exec("sh", "-ec", script).stdout.strip()
 
-    def start(self) -> None:
+    def start(self, earlier_crashes: int = 0) -> None:
+        """A kill by a test does not count as a crash. `earlier_crashes` needs a killed holdfastd, whose start is repeated in the record."""
         assert self.process is None
-        (self.folder / "run/starts").unlink(missing_ok=True)  # whom a test kills does not crash again and again
+        starts = self.folder / "run/starts"
+        if earlier_crashes:
+            starts.write_text(starts.read_text() * earlier_crashes)
+        else:
+            starts.unlink(missing_ok=True)
         groups = ["sh", "-c", CONTROL_GROUP, self.ns] if self.cluster.control_groups else []
         (self.folder / "run").mkdir(exist_ok=True)  # This directory and the umask are those of holdfastd.service.
         self.process = subprocess.Popen([*self.inside, *groups, str(self.build / "bin/holdfastd"), "--config", str(self.config)],

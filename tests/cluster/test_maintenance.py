@@ -222,11 +222,25 @@ def test_a_crash_just_after_a_shorter_maintenance_fails_over_at_the_new_end(web)
     assert not runs(pid)
 
 
-def test_a_stop_before_the_rejoin_moves_the_groups(web):
+def assert_stop_moves_the_group(web, pid):
+    first, second = web.nodes
+    assert first.process.wait(60) == 0
+    first.process = None
+    wait_for("the other node has the address", lambda: second.has_address(web.address))
+    assert not runs(pid)
+    assert second.json("node", "show", "n1")["maintenance_until_ms"] == 0
+
+
+@pytest.mark.parametrize("end", [restart, Node.kill_service_and_monitors])
+def test_a_stop_before_the_rejoin_moves_the_groups(web, end):
     first, second = web.nodes
     pid = pid_of(first, "web-srv")
     begin(first, "10m")
-    restart(first)
+    # After a crash of the monitors, only the replica tells holdfastd about the maintenance.
+    first.cli("cluster", "set", "Description=after the maintenance began")
+    wait_for("the replica is current", lambda: any(b"after the maintenance began" in file.read_bytes()
+                                                   for file in first.folder.glob("state/replica.db*")))
+    end(first)
     web.wait_members([second])
     first.block(second)
     first.start()
@@ -234,8 +248,16 @@ def test_a_stop_before_the_rejoin_moves_the_groups(web):
     first.signal_service(signal.SIGTERM)
     wait_for("holdfastd has the signal", lambda: "stopping: " in first.log.read_text())
     first.unblock()
-    assert first.process.wait(60) == 0
-    first.process = None
-    wait_for("the other node has the address", lambda: second.has_address(web.address))
-    assert not runs(pid)
-    assert second.json("node", "show", "n1")["maintenance_until_ms"] == 0
+    assert_stop_moves_the_group(web, pid)
+
+
+def test_a_stop_during_the_pause_after_crashes_moves_the_groups(web):
+    first, second = web.nodes
+    pid = pid_of(first, "web-srv")
+    begin(first, "10m")
+    first.kill_service()
+    web.wait_members([second])
+    first.start(earlier_crashes=10)
+    wait_for("holdfastd pauses", lambda: "crashed repeatedly" in first.log.read_text())
+    first.signal_service(signal.SIGTERM)
+    assert_stop_moves_the_group(web, pid)

@@ -333,9 +333,7 @@ void NodeHost::last_gasp() {
 }
 
 void NodeHost::ask_to_stop(bool restart) {
-  if (!running_) return;
-  supervisor_->stop();
-  deliver(core::StopRequested{"asked to", restart});
+  if (running_) supervisor_->stop(restart);
 }
 
 void NodeHost::on_datagram(int from, uint64_t incarnation, int network, const std::string& payload) {

@@ -120,6 +120,10 @@ class NodeHost final : public Endpoint,
   void after(Duration delay, std::function<void()> task) override;
   void clean_up(std::function<void(Result<FailedStopsByDirectory>)> done) override;
   Status start_incarnation(FailedStopsByDirectory left) override;
+  bool has_adoptable_monitors() override { return monitors_.any_runs(); }
+  void ask_incarnation_to_stop(bool is_restart) override {
+    deliver(core::StopRequested{"asked to", is_restart});
+  }
   void destroy_incarnation() override;
   void save_networks(const NodeConfig& config) override {
     config_.networks = config.networks;

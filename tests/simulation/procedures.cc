@@ -91,7 +91,7 @@ class Procedures {
   }
 
   void maintenance_ends_after_restart() {
-    const int owner = restart_owner_in_maintenance();
+    const int owner = restart_owner_in_maintenance("restart");
     if (owner == 0) return;
     expect("a node in maintenance rejoins", [&] { return world_.together(); });
     forbid(fmt::format("n{} RESOURCE_HELD", owner),
@@ -99,14 +99,8 @@ class Procedures {
     expect_end_of_maintenance(owner);
   }
 
-  void stop_after_restart_in_maintenance() {
-    const int owner = restart_owner_in_maintenance();
-    if (owner == 0) return;
-    world_.run(Duration::milliseconds(1));
-    act("shutdown " + std::to_string(owner));
-    expect("holdfastd stops", [&] { return !world_.service(owner).running(); });
-    expect_end_of_maintenance(owner);
-  }
+  void stop_after_restart_in_maintenance() { stop_before_join("restart"); }
+  void stop_after_crash_in_maintenance() { stop_before_join("kill-all"); }
 
   void crash_after_shorter_maintenance() {
     const int owner = put_owner_in_maintenance();
@@ -190,13 +184,21 @@ class Procedures {
     command(fmt::format("NODE_MAINTENANCE n{} - Seconds=600", owner));
     return core::in_maintenance(admin_.tree(), id_of(owner)) ? owner : 0;
   }
-  int restart_owner_in_maintenance() {
+  int restart_owner_in_maintenance(const std::string& verb) {
     const int owner = put_owner_in_maintenance();
     if (owner == 0) return 0;
-    act("restart " + std::to_string(owner));
+    act(verb + " " + std::to_string(owner));
     wait(10);
     admin_.start(owner);
     return owner;
+  }
+  void stop_before_join(const std::string& verb) {
+    const int owner = restart_owner_in_maintenance(verb);
+    if (owner == 0) return;
+    expect("a new incarnation starts", [&] { return world_.service(owner).core() != nullptr; });
+    act("shutdown " + std::to_string(owner));
+    expect("holdfastd stops", [&] { return !world_.service(owner).running(); });
+    expect_end_of_maintenance(owner);
   }
   void expect_end_of_maintenance(int node) {
     expect("a node maintenance ends early", [&] {
@@ -229,6 +231,7 @@ void run_procedure(World& world, Administrator& administrator, uint64_t seed) {
                                      &Procedures::drain_with_resource_in_maintenance,
                                      &Procedures::maintenance_ends_after_restart,
                                      &Procedures::stop_after_restart_in_maintenance,
+                                     &Procedures::stop_after_crash_in_maintenance,
                                      &Procedures::crash_after_shorter_maintenance,
                                      &Procedures::refused_undo,
                                      &Procedures::changed_type,

@@ -457,6 +457,11 @@ bool Core::can_leave(const Stopping& stopping) const {
   return !guards_alone();
 }
 
+bool Core::may_be_in_maintenance() const {
+  if (knows_database_) return in_maintenance(tree(), config_.self);
+  return config_.was_in_maintenance || failover_.on_probation();
+}
+
 void Core::continue_stopping() {
   auto* stopping = std::get_if<Stopping>(&life_);
   if (stopping == nullptr) return;
@@ -475,16 +480,10 @@ void Core::continue_stopping() {
   const bool drained = can_leave(*stopping);
   const bool outside = membership_.phase() == Phase::joining || membership_.phase() == Phase::forming;
   // Only a member can end its maintenance. Otherwise the groups would stay down until the maintenance expires.
-  if (outside && failover_.on_probation() && now_ < stopping->join_until) return;
+  if (outside && may_be_in_maintenance() && now_ < stopping->join_until) return;
   if (!drained && !outside && now_ < stopping->deadline) return;
   if (!drained && !outside)
     out_.trace.push_back("The orderly stop timed out, so the resources are stopped by force");
-  if (now_ < lease_enforcement_.prolonged_until())
-    out_.trace.push_back(
-        fmt::format("Cannot end the node maintenance: the cluster did not confirm the stop, so the groups "
-                    "stay down. When "
-                    "holdfastd has exited, run on another node: holdfast node maintenance {} --off --force",
-                    config_.node_name));
   Leaving& leaving = begin_leaving(std::string(stopping->reason));
   const std::string reason = leaving.reason;
   if (membership_.view().members.size() > 1 || !drained) leaving.quorum = Leaving::Quorum::resigned;
@@ -499,6 +498,13 @@ bool Core::guards_alone() const {
 
 Leaving& Core::begin_leaving(const std::string& reason, bool hands_over) {
   const bool was_asked = hands_over || std::holds_alternative<Stopping>(life_);
+  if (was_asked && !hands_over && may_be_in_maintenance())
+    out_.trace.push_back(
+        fmt::format("Cannot end the node maintenance: the cluster did not confirm the stop. The groups may "
+                    "stay down until "
+                    "it expires. After holdfastd has exited, run on another node: holdfast node maintenance "
+                    "{} --off --force",
+                    config_.node_name));
   auto& leaving = life_.emplace<Leaving>(Leaving{reason, now_ + leave_max, was_asked});
   leaving.hands_over = hands_over;
   fencing_.power().cancel();

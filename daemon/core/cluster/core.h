@@ -44,6 +44,7 @@ struct CoreConfig {
   std::string quorum_kind, quorum_device;
   std::vector<std::string> witnesses;               // Further devices to look at.
   std::shared_ptr<const disk::Checkpoint> archive;  // The replica of an earlier incarnation, or null.
+  bool was_in_maintenance = false;                  // According to `archive`.
   Protection protection;
   bool has_watchdog = false;  // True if a watchdog resets the machine after a failed stop.
   Duration stop_timeout = orderly_stop_max;
@@ -125,6 +126,7 @@ class Core : private QuorumEvents,
   void extend_authority();
   void follow_lun_outage();
   bool can_leave(const Stopping& stopping) const;
+  bool may_be_in_maintenance() const;
   void continue_stopping();
   bool guards_alone() const;  // True for the last member while a removed node may still have a lease.
   void begin_stopping(const std::string& reason);

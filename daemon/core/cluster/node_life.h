@@ -17,7 +17,7 @@ struct Stopping {
   std::string reason;
   Instant deadline;
   Instant notice_until;    // The deadline for the other nodes to learn of the stop.
-  Instant join_until;      // The deadline for a node with adopted resources to join.
+  Instant join_until;      // The deadline for a node in maintenance to join.
   bool told = false;       // `Stopping` has been proposed.
   bool committed = false;  // `Stopping` of this incarnation is in the database
 };

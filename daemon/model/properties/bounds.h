@@ -235,7 +235,7 @@ inline constexpr Duration maintenance_min = Duration::seconds(10),
                           maintenance_max = Duration::seconds(86'400);
 // With less maintenance time left, a restart of holdfastd moves the groups away as usual.
 inline constexpr Duration restart_allowance = Duration::seconds(5);
-// A stopping node with adopted resources waits this long for its join, which it needs to end its maintenance.
+// A stopping node in maintenance waits this long for its join, which it needs to end the maintenance.
 inline constexpr Duration stop_join_max = Duration::seconds(30);
 
 // --- Node fencing (docs/internals/protocols/node-fencing.md) ---

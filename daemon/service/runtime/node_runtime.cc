@@ -5,6 +5,7 @@
 #include "iscsi/nvme/keys.h"
 #include "model/properties/fields.h"
 #include "model/properties/timing.h"
+#include "model/state/node_maintenance.h"
 
 namespace holdfast {
 namespace {
@@ -30,6 +31,7 @@ NodeRuntime::NodeRuntime(Supervisor& supervisor, Options options)
     c.archive.reset();
     stored = {};
   }
+  c.was_in_maintenance = core::in_maintenance(stored, config_.node);
   c.cluster_id = config_.cluster_id;
   c.cluster_name = config_.cluster_name;
   c.node_name = config_.node_name;

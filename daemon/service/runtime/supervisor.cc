@@ -10,7 +10,10 @@ constexpr Duration reset_slack = Duration::seconds(30);
 }  // namespace
 
 void Supervisor::start() {
-  if (stopping_) return host_.exit();
+  if (!stopping_) clean_up();
+}
+
+void Supervisor::clean_up() {
   // The other nodes take a new incarnation as proof that the resources of the previous incarnation have
   // stopped.
   busy_ = true;
@@ -18,8 +21,8 @@ void Supervisor::start() {
 }
 
 void Supervisor::on_cleaned_up(Result<FailedStopsByDirectory> left) {
-  if (stopping_) return host_.exit();
-  if (!left) return retry(fmt::format("holdfastd cannot start, retrying: {}", left.error().text()));
+  if (stopping_ && !(must_stop_adopted_ && host_.has_adoptable_monitors())) return host_.exit();
+  if (!left) return on_start_failed(left.error());
   // No monitor runs, so nothing feeds the watchdog. If the reset does not come, the node is of more use as a
   // member that reports the problem.
   if (!reset_expected_by_.is_never() && !left->empty()) {
@@ -34,8 +37,18 @@ void Supervisor::on_cleaned_up(Result<FailedStopsByDirectory> left) {
   }
   if (const Status started = host_.start_incarnation(std::move(*left)); !started) {
     host_.destroy_incarnation();
-    retry(fmt::format("holdfastd cannot start, retrying: {}", started.error().text()));
+    return on_start_failed(started.error());
   }
+  has_started_ = true;
+  if (stopping_) host_.ask_incarnation_to_stop(false);
+}
+
+void Supervisor::on_start_failed(const Error& error) {
+  if (!stopping_) return retry(fmt::format("holdfastd cannot start, retrying: {}", error.text()));
+  host_.report_problem(fmt::format(
+      "Cannot stop the resources of this node: {}. They keep running until the node maintenance expires",
+      error.text()));
+  host_.exit();
 }
 
 void Supervisor::retry(const std::string& why) {
@@ -48,9 +61,12 @@ void Supervisor::start_after(Duration pause, const std::string& why) {
   host_.after(pause, [this] { start(); });
 }
 
-void Supervisor::stop() {
+void Supervisor::stop(bool is_restart) {
   stopping_ = true;
-  if (!busy_) host_.exit();
+  if (!is_restart && !has_started_) must_stop_adopted_ = true;
+  if (busy_) return host_.ask_incarnation_to_stop(is_restart);
+  if (must_stop_adopted_) return clean_up();
+  host_.exit();
 }
 
 void Supervisor::on_quorum_replaced(const std::string& device) {
