@@ -89,6 +89,9 @@ class Configuration:
     def is_paused(self, node: str) -> bool:
         return bool(self.nodes.get(node, {}).get("Paused"))
 
+    def has_tried(self, group: str, node: str) -> bool:
+        return bool(self.stored(f"groups/{group}", "TriedOn", 0) & (1 << (int(self.nodes[node]["Id"]) - 1)))
+
     def is_vetoed(self, resource: str, node: str) -> bool:
         return bool(self.stored(f"resources/{resource}/Feedback/{self.nodes[node]['Id']}", "Veto"))
 

@@ -70,6 +70,10 @@ class Failures:
         self.failovers: collections.Counter[str] = collections.Counter()
         #: For each group, the nodes on which a resource has used up its restarts since the group last ran.
         self.exhausted: dict[str, set[str]] = collections.defaultdict(set)
+        #: For each group, the nodes on which it has started after such a failure, and has not run for PROVEN_SECONDS.
+        self.attempted: dict[str, set[str]] = collections.defaultdict(set)
+        #: For each group, the time at which the test saw the last such failure.
+        self.exhausted_at: dict[str, float] = {}
         #: The services and nodes on which a failure may be final, because it does not affect the group.
         self.alone: set[tuple[str, str]] = set()
         self.in_repair: set[str] = set()
@@ -87,7 +91,7 @@ class Failures:
             self.unproven |= config.members(command.target) | config.dependents(command.target)
         for command in outcome.commands("resource fail"):
             for node in outcome.before.nodes_of(command.target):
-                self._count(config, command.target, node)
+                self._count(outcome.before, command.target, node)
         for command in outcome.commands("resource online", "resource offline"):
             if self.exhausted[config.group_of(command.target)]:
                 self.in_repair.add(config.group_of(command.target))
@@ -102,8 +106,10 @@ class Failures:
             if event.kind in ("starting", "failed") and self._failed_on.get(group, event.node) != event.node:
                 self.failovers[group] += 1
                 del self._failed_on[group]
+            if event.kind == "starting" and self.exhausted[group]:
+                self.attempted[group].add(event.node)
             if event.kind in ("failed", "killed"):
-                self._count(config, event.service, event.node)
+                self._count(now, event.service, event.node)
         self._events_read = len(now.events)
         for address in config.of_type(ADDRESS):
             taken = any(instance.service != address and instance.identity == config.resources[address]["Address"] for instance in now.running)
@@ -111,7 +117,7 @@ class Failures:
                 if taken or "a" in node.cut_links:
                     # The failures of a virtual IP leave no log, so assume the worst.
                     self.counts[address] = self.failovers[config.group_of(address)] = 1000
-                    self._count(config, address, name)
+                    self._count(now, address, name)
 
     def end_step(self, outcome: Outcome) -> None:
         now, config = outcome.after, outcome.after.config
@@ -131,14 +137,18 @@ class Failures:
 
     def _find_proven(self, now: Observation) -> None:
         self._first_seen = {instance: self._first_seen.get(instance, now.time) for instance in now.running}
-        self.unproven -= {instance.service for instance, time in self._first_seen.items() if now.time - time > PROVEN_SECONDS}
+        for instance, time in self._first_seen.items():
+            if now.time - time > PROVEN_SECONDS:
+                self.unproven.discard(instance.service)
+                self.attempted[now.config.group_of(instance.service)].discard(instance.node)
 
-    def _count(self, config: Configuration, service: str, node: str) -> None:
-        properties, group = config.resources.get(service, {}), config.group_of(service)
+    def _count(self, now: Observation, service: str, node: str) -> None:
+        properties, group = now.config.resources.get(service, {}), now.config.group_of(service)
         self.counts[service] += 1
         action = properties.get("RestartAction", 2)
         if action == 0 or self.counts[service] > properties.get("RestartThreshold", 3):
             self.exhausted[group].add(node)
+            self.exhausted_at[group] = now.time
             self._failed_on[group] = node
             if action != 2 or service in self.unproven:
                 self.alone.add((service, node))

@@ -8,6 +8,8 @@ from history import Outcome
 from observation import Observation
 from rules.rule import Rule
 
+FIRST_RETRY_SECONDS = 60
+
 
 class Available(Rule):
     name = "available"
@@ -78,7 +80,7 @@ class Available(Rule):
         if node in failures.exhausted[group] or not all(config.allows(name, node) for name in config.members(group)):
             return False
         if not config.is_parallel(group):
-            if failures.exhausted[group] and failures.failovers[group] >= config.failover_threshold(group):
+            if failures.exhausted[group] and (failures.failovers[group] >= config.failover_threshold(group) or self.awaits_retry(now, group, node)):
                 return False
             # A paused node takes no group, but keeps its own.
             if config.is_paused(node) and (node in outcome.absent or node not in outcome.before.group_nodes(group) | now.group_nodes(group)):
@@ -86,6 +88,12 @@ class Available(Rule):
         elif config.is_paused(node) and node not in outcome.before.group_nodes(group):
             return False
         return self.requirements_run(now, group, node) and not self.is_occupied(now, group, node)
+
+    def awaits_retry(self, now: Observation, group: str, node: str) -> bool:
+        """Whether an interrupted attempt keeps the group off the node until its timed retry. The machines must confirm the list of the product."""
+        config, failures = now.config, self.history.failures
+        pause = FIRST_RETRY_SECONDS * 2 ** config.stored(f"groups/{group}", "Retries", 0)
+        return config.has_tried(group, node) and node in failures.attempted[group] and now.time < failures.exhausted_at[group] + pause
 
     @staticmethod
     def running(now: Observation, group: str) -> set[str]:
