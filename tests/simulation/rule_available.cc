@@ -351,9 +351,9 @@ void FailbackRule::observe(bool applies) {
   std::erase_if(deadlines_, [&](const auto& entry) { return services_.find(entry.first) == nullptr; });
   for (const auto& [name, group] : services_.groups()) {
     const int node = preferred_node(group);
-    // The group can fail on the preferred node, or be displaced from it, between two observations.
-    const bool has_just_left =
-        std::exchange(generations_[name], group.generation) != group.generation && group.driven_from == node;
+    // Between two observations, the preferred node can return, own the group and lose it again.
+    const bool has_just_left = std::exchange(generations_[name], group.generation) != group.generation &&
+                               (group.driven_from == node || group.passed_over == node);
     if (node == 0) {
       cancel(name);
     } else if (world_.service(node).core() == nullptr ||

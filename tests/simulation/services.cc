@@ -128,6 +128,9 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
   if (key.text("OwnerCause") == "resource" ||
       key.text("Reason").starts_with(fmt::format("node 'n{}' has group ", key.number("PreviousOwner"))))
     group.driven_from = static_cast<int>(key.number("PreviousOwner"));
+  if (const std::string reason = key.text("Reason");
+      reason.starts_with("the group may not start on ") || reason.starts_with("the cluster has started; "))
+    group.passed_over = static_cast<int>(key.number("PreviousOwner"));
   group.failovers = key.number("FailoverCount");
   group.failovers_since_ms = key.number("FailoverSince");
   group.failed_on = nodes_in(key, "FailedOn");

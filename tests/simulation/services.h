@@ -54,6 +54,7 @@ class Services {
     bool has_disputed_failback_window = false;  // The window is open on only some wall clocks.
     int owner = 0;
     int driven_from = 0;  // the previous owner, if a failed resource or ApartFrom caused the last move
+    int passed_over = 0;  // the previous owner, if the stopped group left it to start on another node
     uint64_t generation = 0, failovers = 0, failbacks = 0, retries = 0;
     uint64_t failovers_since_ms = 0;  // the wall time from which `failovers` counts
     std::set<int> failed_on;          // A relation does not move the group back to these nodes.
