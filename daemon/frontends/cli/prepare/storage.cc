@@ -55,6 +55,16 @@ std::vector<Layer> layers_of(const api::Status& status, const std::string& group
   return layers;
 }
 
+// Returns the file systems of a group that have a Device. This command mounts them, but never creates them.
+std::vector<Layer> named_filesystems_of(const api::Status& status, const std::string& group) {
+  std::vector<Layer> layers;
+  for (const auto& resource : status.resources())
+    if (resource.group() == group && resource.type() == core::filesystem::type_name &&
+        !property_of(resource, core::filesystem::Device).empty())
+      layers.push_back({&resource, {}});
+  return layers;
+}
+
 // A device name is valid only on the owner, and only while the disk stays online there.
 Result<std::string> local_device(client::Client& client, const api::ResourceStatus& disk) {
   HOLDFAST_TRY(const auto status, client.overview(service_timeout));
@@ -128,6 +138,7 @@ Status check_new_key(const std::string& path) {
 // LUKS volume reads as random data.
 Result<bool> create_if_empty(Context& context, client::Client& client, const Layer& layer,
                              const std::set<const Resource*>& created) {
+  if (layer.lower.empty()) return false;
   HOLDFAST_TRY(const auto devices, local_devices(client, layer));
   const Recipe recipe = recipe_for(*layer.resource, devices);
   std::vector<std::string> contents, places;
@@ -224,7 +235,8 @@ Result<Json> mount_storage(Context& context, client::Client& client, const std::
   const auto* group = client::find_named(status.groups(), name);
   if (group == nullptr)
     return fail(ErrorCode::not_found, "the group does not exist", 0, "List the groups: holdfast group list");
-  const auto layers = layers_of(status, name);
+  auto layers = layers_of(status, name);
+  if (layers.empty()) layers = named_filesystems_of(status, name);
   if (layers.empty())
     return fail(ErrorCode::not_found,
                 "the group has no file system that occupies a whole disk, and no mirror or LUKS volume");
