@@ -9,6 +9,7 @@ lint          Run clang-tidy
 unit          Run the unit tests, the scenarios and the fuzzing corpus
 simulation    Simulate cluster histories from fixed seeds
 cluster       Test real daemons in network namespaces
+hosts         Test Debian's own services on hosts in containers
 browser       Test the main views of the Cockpit page
 failover      Move a service, then cut the power of its owner, in virtual machines"
 
@@ -26,6 +27,7 @@ tsan                  Run the tests of threaded code with the thread sanitizer
 cluster-long-1        Run the slow tests in network namespaces, files test_a* to test_h*
 cluster-long-2        Run the slow tests in network namespaces, files test_i* to test_m*
 cluster-long-3        Run the other slow tests in network namespaces
+hosts-long            Run the slow tests on hosts in containers
 life                  Operate real daemons at random, and check six general rules: life [SECONDS [SEED]]
 cockpit               Run all tests of the Cockpit page
 debian13              Build, test and install the package on Debian 13: debian13 [VERB]
@@ -126,6 +128,18 @@ part_cluster_long() {
 part_cluster_long_1() { prepare_cluster_long; run_cluster_tests long tests/cluster/test_[a-h]*.py "$@"; }
 part_cluster_long_2() { prepare_cluster_long; run_cluster_tests long tests/cluster/test_[i-m]*.py "$@"; }
 part_cluster_long_3() { prepare_cluster_long; run_cluster_tests long tests/cluster/test_[!a-m]*.py "$@"; }
+
+# run_hosts_tests MARKERS [ARGUMENTS]
+# A site boots several systems and runs a database, so each core gets only one test.
+run_hosts_tests() {
+  prepare_end_to_end
+  say "Preparing the container image (about three minutes the first time)"
+  /usr/bin/python3 tests/hosts/host_image.py
+  run_pytest tests/hosts -m "$1" -n "$(((TEST_JOBS + 1) / 2))" "${@:2}"
+}
+
+part_hosts() { run_hosts_tests "not long" "$@"; }
+part_hosts_long() { run_hosts_tests long "$@"; }
 
 part_life() {
   prepare_end_to_end

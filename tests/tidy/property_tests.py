@@ -9,9 +9,9 @@ TABLE = ROOT / "docs/reference/properties.md"
 #: These prove that values are taken or refused, not that anything obeys them.
 OF_VALUES = ("properties_test.cc", "refusals_test.cc", "random_test.cc", "status_test.cc", "node_config_test.cc", "commands_test.cc",
              "verbs_test.cc", "output_test.cc")
-PLACES = ("daemon", "fs-hooks", "netaddr", "tests/cluster", "tests/lab", "tests/cli", "tests/simulation")
+PLACES = ("daemon", "fs-hooks", "netaddr", "tests/cluster", "tests/hosts", "tests/lab", "tests/cli", "tests/simulation")
 #: A property of a resource type needs a test that runs the plug-in. The tests in NO_PLUGIN only store or convert values.
-PLUGIN_PLACES = ("daemon/monitor/tests/", "daemon/resources/", "tests/cluster/", "tests/lab/")
+PLUGIN_PLACES = ("daemon/monitor/tests/", "daemon/resources/", "tests/cluster/", "tests/hosts/", "tests/lab/")
 NO_PLUGIN = ("tests/cluster/test_import.py", "tests/cluster/test_compatibility.py", "tests/cluster/test_input.py")
 COMMENT = re.compile(r"(^\s*|  )(#|//) .*")
 BEGIN = re.compile(r"^(?:TEST(?:_F|_P)?\((\w+), (\w+)\)|def (test_\w+)\()")
