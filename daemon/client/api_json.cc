@@ -143,6 +143,11 @@ Json to_json(const api::ResourceStatus& r) {
           {"pending_changes", list(r.pending_changes())},
           {"held", r.held()},
           {"unsaved_files", r.unsaved_files()},
+          {"space", r.has_space() ? Json{{"size_bytes", r.space().size_bytes()},
+                                         {"free_bytes", r.space().free_bytes()},
+                                         {"inodes", r.space().inodes()},
+                                         {"free_inodes", r.space().free_inodes()}}
+                                  : Json()},
           {"maintenance", r.maintenance()}};
 }
 

@@ -2,6 +2,9 @@
 #pragma once
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "base/published_names.h"
 
 namespace holdfast::published_name {
 
@@ -11,8 +14,8 @@ inline constexpr std::string_view proposed = "Proposed";           // a Chosen t
 inline constexpr std::string_view guarantee = "Guarantee";         // of a mirror: "on", or why it is off
 inline constexpr std::string_view start_problem = "StartProblem";  // the result of review()
 inline constexpr std::string_view failed_check = "FailedCheck";    // in maintenance
-inline constexpr std::string_view waiting = "Waiting";             // with progress: why the start takes long
 inline constexpr std::string_view unreachable = "Unreachable";     // the last check of a disk got no answer
+inline constexpr std::string_view full_disk = "FullDisk";  // the full file system that keeps a resource down
 inline constexpr std::string_view only_copy = "OnlyCopy";  // the half of a degraded mirror that has all data
 
 }  // namespace holdfast::published_name
@@ -25,6 +28,15 @@ std::string published_value(const List& items, std::string_view name) {
   for (const std::string& item : items)
     if (item.starts_with(name) && item[name.size()] == '=') return item.substr(name.size() + 1);
   return {};
+}
+
+// Returns the texts of the notes in a list of "Name=Value".
+template <typename List>
+std::vector<std::string> notes_in(const List& items) {
+  std::vector<std::string> notes;
+  for (const std::string& item : items)
+    if (item.starts_with(published_name::note_prefix)) notes.push_back(item.substr(item.find('=') + 1));
+  return notes;
 }
 
 // Returns the only complete half of a mirror, or an empty string. Plug-ins of 0.3.0 name it only in a

@@ -190,7 +190,7 @@ void Node::sample(ApiService::Snapshot tree, Sequence sequence) {
     if (runtime_.core().takes_part())
       runtime_.deliver(core::ReadinessChecked{
           preflight_.with(std::move(sample.unreachable), measured.second, sample.fingerprint, uptime_now()),
-          preflight_.take_reported_off()});
+          preflight_.take_reported_off(), preflight_.notes()});
     next_poll_ = monitors_.after(Duration::seconds(2), [this] { poll(); });
     sampler_.run([freed_there = std::move(measured.second)] {});  // freeing a large tree takes long
   });

@@ -2,9 +2,11 @@
 
 #include <future>
 
+#include "base/time/clock.h"
 #include "model/database/paths.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
+#include "model/state/group_state.h"
 #include "ops/nodes/preflight.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
@@ -13,8 +15,49 @@
 namespace holdfast::ops {
 namespace {
 
+constexpr Duration recheck_timeout = Duration::seconds(20);
+
+// The owner's answer to a request to repeat its checks. Without a number, the request was not made.
+struct Recheck {
+  uint64_t number = 0;
+  Instant deadline;
+  std::string problem;
+};
+
+// An owner of an earlier release refuses the request. Its checksums are at most 30 s old.
+Recheck request_recheck(const Context& c, const api::GroupStatus& group) {
+  if (group.owner().empty() || group.state_text() == "Offline") return {};
+  api::Request request;
+  request.mutable_recheck()->set_group(group.name());
+  const auto answer =
+      connect_to(c, group.owner()).and_then([&](auto owner) { return owner.call(request, service_timeout); });
+  if (answer) return {answer->sequence(), uptime_now() + recheck_timeout};
+  if (answer.error().code == ErrorCode::invalid_argument) return {};
+  return {.problem =
+              "Cannot repeat the checks of the owner, using its last results: " + answer.error().text()};
+}
+
+// Reads the resource as soon as the node of `client` has the new results. Sets `is_late` after the deadline.
+Result<core::Tree> read_rechecked(client::Client& client, const std::string& name, const Recheck& recheck,
+                                  bool* is_late) {
+  const std::string path = core::resource_path(name);
+  for (;; sleep_for(Duration::milliseconds(50))) {
+    HOLDFAST_TRY(auto tree, read_database(client, path));
+    const auto published = tree.get(path, core::resource::Published);
+    const auto checked = to_number<uint64_t>(published_value(published, published_name::checked));
+    const bool is_stopped =
+        !published_value(published, published_name::failed_check).empty() ||
+        tree.get(path, core::resource::State) != static_cast<uint64_t>(core::ResourceState::online);
+    if (!checked || *checked >= recheck.number || is_stopped) return tree;
+    if (uptime_now() < recheck.deadline) continue;
+    *is_late = true;
+    return tree;
+  }
+}
+
 Verdict judge(const Context& c, const std::string& group, const std::vector<std::string>& with_files,
-              const std::string& owner, const api::NodeReason& reason) {
+              const std::vector<std::string>& rechecked, const Recheck& recheck, const std::string& owner,
+              const api::NodeReason& reason) {
   Verdict out{reason.node(), reason.node() == owner, false, false, {}};
   if (out.owner) {
     out.ready = true;
@@ -23,6 +66,10 @@ Verdict judge(const Context& c, const std::string& group, const std::vector<std:
   out.barred = !reason.can();
   if (out.barred) out.why.push_back(reason.why());
   auto client = connect_to(c, reason.node());
+  bool is_late = false;
+  for (const auto& name : rechecked)
+    if (const auto read = client ? read_rechecked(*client, name, recheck, &is_late) : core::Tree(); !read)
+      out.notes.push_back(read.error().text());
   const auto found = client ? run_node_preflight(*client, reason.node(), group) : fail(client.error());
   // One that is down says so already.
   if (!found && out.why.empty()) out.why.push_back(found.error().text());
@@ -31,6 +78,7 @@ Verdict judge(const Context& c, const std::string& group, const std::vector<std:
     out.why.push_back(text_of(readiness_problem));
   for (const auto& readiness_problem : try_files(*client, with_files))
     out.why.push_back(text_of(readiness_problem));
+  for (const auto& note : found->notes()) out.notes.push_back(text_of(note));
   out.ready = out.why.empty();
   return out;
 }
@@ -42,11 +90,20 @@ Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, con
   about.set_group(group.name());
   HOLDFAST_TRY(const auto explanation, client.why(about, service_timeout));
   std::vector<std::string> resources, common;  // `common`: problems that concern every node
+  std::vector<std::string> rechecked, owner_notes;
+  const Recheck recheck = request_recheck(c, group);
+  if (!recheck.problem.empty()) owner_notes.push_back(recheck.problem);
 
   for (const auto& name : group.resources()) {
-    HOLDFAST_TRY(const auto tree, read_database(client, core::resource_path(name)));
-    if (const auto problem = published_value(tree.get(core::resource_path(name), core::resource::Published),
-                                             published_name::start_problem);
+    bool is_late = false;
+    HOLDFAST_TRY(const auto tree, read_rechecked(client, name, recheck, &is_late));
+    const auto published = tree.get(core::resource_path(name), core::resource::Published);
+    if (is_late)
+      owner_notes.push_back(
+          fmt::format("'{}': the new checks have not finished, using the last results", name));
+    if (!published_value(published, published_name::checked).empty()) rechecked.push_back(name);
+    for (const auto& note : notes_in(published)) owner_notes.push_back(fmt::format("'{}': {}", name, note));
+    if (const auto problem = published_value(published, published_name::start_problem);
         !problem.empty() && group.state_text() != "Offline")
       common.push_back(fmt::format("'{}', checked on {}: {}", name, group.owner(), problem));
     if (core::paths_of(tree, name).empty()) continue;
@@ -56,13 +113,14 @@ Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, con
   }
   std::vector<std::future<Verdict>> answers;
   for (const auto& node : explanation.nodes())
-    answers.push_back(std::async(std::launch::async, [&c, &group, &resources, &explanation, &node] {
-      return judge(c, group.name(), resources, explanation.owner(), node);
+    answers.push_back(std::async(std::launch::async, [&, &node = node] {
+      return judge(c, group.name(), resources, rechecked, recheck, explanation.owner(), node);
     }));
   std::vector<Verdict> out;
   out.reserve(answers.size());
   for (auto& answer : answers) out.push_back(answer.get());
   for (auto& verdict : out) {
+    if (verdict.owner) verdict.notes = owner_notes;
     if (verdict.owner || common.empty()) continue;
     verdict.ready = false;
     verdict.why.insert(verdict.why.end(), common.begin(), common.end());

@@ -14,6 +14,7 @@ struct Verdict {
   bool owner = false, ready = false;
   bool barred = false;           // Placement excludes the node, whatever its own checks find.
   std::vector<std::string> why;  // The reasons why it is not ready.
+  std::vector<std::string> notes = {};
 };
 
 Result<std::vector<Verdict>> drill(const Context& context, client::Client& client,

@@ -38,6 +38,16 @@ Result<NodePreflight::ReadinessProblems> ask(const std::string& program, const m
   return core::parse_readiness_problems(reasons);
 }
 
+// Removes the notes from the answer of ask(), and returns them.
+NodePreflight::ReadinessProblems take_notes(NodePreflight::ReadinessProblems* found) {
+  const auto is_note = [](const auto& item) { return item.resource.starts_with(core::note_line_mark); };
+  NodePreflight::ReadinessProblems notes;
+  for (const auto& item : *found)
+    if (is_note(item)) notes.push_back({item.resource.substr(1), item.why});
+  std::erase_if(*found, is_note);
+  return notes;
+}
+
 // For a drill: this node may have to fence the owner of a group with AwaitReset.
 void test_owner_fence_device(const core::Tree& tree, const std::string& group, NodeId self, Duration limit,
                              NodePreflight::ReadinessProblems* problems, api::NodePreflight* seen) {
@@ -68,7 +78,14 @@ uint64_t NodePreflight::fingerprint_of(const core::Tree& tree) {
   });
   // The owner of a silent disk needs to know whether this node still reaches it.
   tree.visit_children("resources", [&](std::string_view, const core::Tree::Key& resource) {
-    sum += published_value(resource.get(core::resource::Published), published_name::unreachable).size();
+    const auto published = resource.get(core::resource::Published);
+    sum += published_value(published, published_name::unreachable).size();
+    if (resource.get(core::resource::Type) != core::systemd_unit::type_name) return;
+    // The checks of a unit compare this node with the values of its owner.
+    using namespace published_name;
+    for (const std::string& item : published)
+      for (const char* name : {unit_files, unit_package, config_files, needs, update})
+        if (item.starts_with(name)) sum += std::hash<std::string>()(item);
   });
   return sum;
 }
@@ -92,6 +109,7 @@ void NodePreflight::ask_plugins(std::shared_ptr<const core::Tree> tree, const st
               group, beside, done]() mutable {
     monitor::Preflight question;
     *question.mutable_hello() = hello;
+    question.set_wants_notes(true);
     for (auto& order : core::preflight_orders(*tree, NodeId{hello.node_id()}, group))
       *question.add_orders() = std::move(order);
     if (!beside) tree.reset();  // An update copies the whole database while a snapshot exists.
@@ -136,6 +154,11 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
                 for (const auto& test : seen->fence_devices())
                   if (test.is_off() && !is_in(test.node(), reported_off_))
                     reported_off_.push_back(test.node());
+                for (const auto& [resource, why] : take_notes(&*found)) {
+                  auto* note = seen->add_notes();
+                  note->set_resource(resource);
+                  note->set_why(why);
+                }
                 for (const auto& [topic, why] : noticed_) found->push_back({"", why});
                 seen->set_node(config_.node_name);
                 seen->set_wall_time_ms(wall_clock_ms());
@@ -159,7 +182,10 @@ NodePreflight::ReadinessProblems NodePreflight::with(ReadinessProblems known,
     fingerprint_ = fingerprint;
     ask_plugins(tree, "", {}, [this](Result<ReadinessProblems> found) {
       looking_ = false;
-      if (found) found_ = std::move(*found);
+      if (found) {
+        notes_ = take_notes(&*found);
+        found_ = std::move(*found);
+      }
       const std::string trouble = found ? "" : found.error().text();
       if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
         log(Priority::warning,

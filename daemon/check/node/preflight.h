@@ -33,6 +33,7 @@ class NodePreflight {
   // resources are there.
   ReadinessProblems with(ReadinessProblems known, const std::shared_ptr<const core::Tree>& tree,
                          uint64_t fingerprint, Instant now);
+  const ReadinessProblems& notes() const { return notes_; }  // of the last periodic check
   // Another one when there is reason for another look. It reads all groups: for any thread.
   static uint64_t fingerprint_of(const core::Tree& tree);
   // What the service itself has noticed of this node; empty: it is over.
@@ -52,7 +53,7 @@ class NodePreflight {
   LoopQueue results_;
   const NodeConfig& config_;
   monitor::Hello hello_;
-  ReadinessProblems found_;
+  ReadinessProblems found_, notes_;
   std::map<std::string, std::string> noticed_;
   Instant looked_at_, next_;
   uint64_t fingerprint_ = 0;  // of the cluster's structure and its failures, when it was looked at

@@ -11,9 +11,11 @@
 #include <vector>
 
 #include "base/process/process.h"
+#include "base/published_names.h"
 #include "base/system/distribution.h"
 #include "base/text/shell_word.h"
 #include "check/probes/question.h"
+#include "model/state/readiness.h"
 #include "monitor/runtime/context.h"
 #include "monitor/runtime/monitor.h"
 #include "monitor/runtime/plugin.h"
@@ -32,10 +34,10 @@ constexpr uint64_t space_needed = 4 << 20;  // the database of a large cluster, 
 class Answer {
  public:
   explicit Answer(const std::string& path) : fd_(open(path.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC)) {}
-  void tell(const std::string& resource, std::string why) const {
+  void tell(const std::string& resource, std::string why, bool is_note = false) const {
     why.resize(std::min(why.size(), why_max));
     std::replace(why.begin(), why.end(), '\n', ' ');
-    const std::string line = resource + "/" + why + "\n";
+    const std::string line = std::string(is_note ? 1 : 0, core::note_line_mark) + resource + "/" + why + "\n";
     if (write(fd_, line.data(), line.size()) < 0)
       perror("holdfast-monitor: Cannot report a readiness problem, ignoring");
   }
@@ -66,7 +68,8 @@ Result<Plugin> find_plugin(const Hello& hello, const std::string& type) {
               0, "Copy the plug-in from another node. Find its file there with: holdfast resource-type list");
 }
 
-void look_at_type(const Hello& hello, const std::vector<const Order*>& orders, const Answer& answer) {
+void look_at_type(const Preflight& asked, const std::vector<const Order*>& orders, const Answer& answer) {
+  const Hello& hello = asked.hello();
   const auto plugin = find_plugin(hello, orders.front()->type());
   const Identity identity{hello.cluster_id(), hello.cluster_name(), hello.node_name(), hello.node_id(), 0};
   for (const Order* order : orders) {
@@ -75,10 +78,15 @@ void look_at_type(const Hello& hello, const std::vector<const Order*>& orders, c
     } else if (plugin->preflight() != nullptr) {
       const Context context(*order, identity);
       holdfast_answer said{};
-      if (plugin->preflight()(context.get(), &said) != HOLDFAST_OK)
-        answer.tell(order->resource(), said.text);
-      else if (said.text[0] != 0)
-        answer.tell("", "resource '" + order->resource() + "': " + said.text);
+      const bool is_ready = plugin->preflight()(context.get(), &said) == HOLDFAST_OK;
+      if (!is_ready && said.text[0] == 0) answer.tell(order->resource(), "");
+      for (const auto& finding : split(said.text, finding_separator))
+        if (!is_ready)
+          answer.tell(order->resource(), finding);
+        else if (!finding.starts_with(note_mark))
+          answer.tell("", "resource '" + order->resource() + "': " + finding);
+        else if (asked.wants_notes())
+          answer.tell(order->resource(), finding.substr(std::string_view(note_mark).size()), true);
     }
   }
 }
@@ -104,7 +112,7 @@ int preflight_main(const std::string& question, const std::string& answer) {
   for (const auto& order : asked.orders()) by_type[order.type()].push_back(&order);
   for (const auto& [type, orders] : by_type)
     look(fmt::format("the preflight of resource type '{}'", type),
-         [&, &mine = orders](const Answer& to) { look_at_type(asked.hello(), mine, to); });
+         [&, &mine = orders](const Answer& to) { look_at_type(asked, mine, to); });
   return exit_orderly;
 }
 

@@ -155,6 +155,8 @@ void ApiHandler::on_request(const ApiRequested& e) {
     case api::Request::kWhy:
     case api::Request::kWhatIf:
       return explain_or_forecast(e);
+    case api::Request::kRecheck:
+      return recheck(e);
     case api::Request::kSubscribe:
       return subscribe(e);
     case api::Request::kTransact:
@@ -246,6 +248,10 @@ void ApiHandler::explain_or_forecast(const ApiRequested& e) {
                      }
                      return r;
                    });
+}
+
+void ApiHandler::recheck(const ApiRequested& e) {
+  answer_done(e.client, e.request.id(), {}, Sequence{around_.request_checks(e.request.recheck().group())});
 }
 
 void ApiHandler::subscribe(const ApiRequested& e) {

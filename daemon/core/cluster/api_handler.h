@@ -32,6 +32,7 @@ class ApiHandler {
     CheckpointManager& checkpoints;
     std::function<Load(NodeId)> load_of;
     std::function<ClusterContext()> scheduler_input;
+    std::function<uint64_t(const std::string& group)> request_checks;
     Output* out;
   };
   explicit ApiHandler(Around around) : around_(std::move(around)) {}
@@ -96,6 +97,7 @@ class ApiHandler {
   CommandContext context(const std::string& who) const;
   void judge_elsewhere(const ApiRequested& e);
   void explain_or_forecast(const ApiRequested& e);
+  void recheck(const ApiRequested& e);
   void subscribe(const ApiRequested& e);
   void transact(const ApiRequested& e);
   void read_files(const ApiRequested& e);

@@ -46,8 +46,11 @@ Core::Core(CoreConfig config)
                [this](FenceOrder order) { out_.fence.push_back(std::move(order)); }),
       live_reports_(config_.self, membership_, updates_, failover_,
                     [this](NodeSet to, wire::Peer& message) { send_peers(to, message); }),
+      space_reports_(config_.self, membership_, failover_,
+                     [this](NodeSet to, wire::Peer& message) { send_peers(to, message); }),
       api_handler_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); },
-                    [this] { return failover_.context(now_); }, &out_}),
+                    [this] { return failover_.context(now_); },
+                    [this](const std::string& group) { return failover_.request_checks(group); }, &out_}),
       configured_(read_configured()) {
   updates_.set_bulk_items(config_.bulk_items);
   updates_.set_archive(config_.archive);
@@ -114,6 +117,7 @@ void Core::run_timers() {
   continue_stopping();
   continue_leaving();
   live_reports_.on_time(takes_part(), now_);
+  space_reports_.on_time(tree(), now_);
   api_handler_.on_time();
   extend_authority();
 }
@@ -181,6 +185,7 @@ void Core::handle(const MessageReceived& e) {
     if (m.has_checkpoint_put()) return checkpoints_.on_put(e.from, std::move(*m.mutable_checkpoint_put()));
     if (m.has_live_report())
       return live_reports_.on_report(e.from, e.incarnation, std::move(*m.mutable_live_report()), now_);
+    if (m.has_space_report()) return space_reports_.on_report(e.from, std::move(*m.mutable_space_report()));
     updates_.on_message(e.from, std::move(m), now_);
   }
 }
@@ -318,7 +323,11 @@ void Core::handle(const ReadinessChecked& e) {
   const bool member = membership_.phase() == Phase::member && updates_.ready() && !leaving();
   if (!settled || publishing_readiness_ || !member || !tree().exists(own)) return;
   const auto names = names_of(readiness_problems_), reasons = reasons_of(readiness_problems_);
-  if (tree().get(own, node::Unreachable) == names && tree().get(own, node::ReadinessProblems) == reasons)
+  auto notes = e.notes;
+  if (tree().get("cluster", cluster::FunctionalLevel) < level_of_measurements) notes.clear();
+  for (auto& [resource, why] : notes) why = without_secrets_of(tree(), resource, why);
+  if (tree().get(own, node::Unreachable) == names && tree().get(own, node::ReadinessProblems) == reasons &&
+      tree().get(own, node::ReadinessNotes) == reasons_of(notes))
     return;
   publishing_readiness_ = true;
   Edit edit;
@@ -330,6 +339,8 @@ void Core::handle(const ReadinessChecked& e) {
   };
   tell(node::Unreachable, names);
   tell(node::ReadinessProblems, reasons);
+  if (tree().get(own, node::ReadinessNotes) != reasons_of(notes))
+    tell(node::ReadinessNotes, reasons_of(notes));
   propose(edit.require_key(own).done(),
           "node " + config_.node_name +
               (names.empty() ? " is ready for all resources" : " is not ready for a resource"),

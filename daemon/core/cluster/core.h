@@ -21,6 +21,7 @@
 #include "core/cluster/node_life.h"
 #include "core/cluster/output.h"
 #include "core/cluster/quorum_replacement.h"
+#include "core/cluster/space_reports.h"
 #include "core/cluster/witness_change.h"
 #include "core/commands/confirmation.h"
 #include "core/connectivity/connectivity.h"
@@ -257,6 +258,7 @@ class Core : private QuorumEvents,
   Connectivity connectivity_;
   NodeFencing fencing_;
   LiveReports live_reports_;
+  SpaceReports space_reports_;
   ApiHandler api_handler_;
   NodeSet configured_;  // Cached from the tree, because every heartbeat needs it.
 

@@ -140,6 +140,7 @@ void Core::fill_runtime(api::Status* s) const {
     resource->set_name(std::move(name));
     resource->set_held(true);
   }
+  space_reports_.fill(tree(), s);
   for (size_t i = 0; i < config_.networks.size(); ++i) {
     auto* n = s->add_networks();
     n->set_name(config_.networks[i].first);

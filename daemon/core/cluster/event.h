@@ -87,6 +87,7 @@ struct LoadSampled {
 struct ReadinessChecked {
   std::vector<ReadinessProblem> readiness_problems;  // Sorted by resource.
   std::vector<std::string> reported_off = {};  // Since the last event, a check got "off" for these nodes.
+  std::vector<ReadinessProblem> notes = {};
 };
 // An adapter (the enrollment of a node) needs a change of the database. `done` is called once, within a step.
 struct TransactionAsked {

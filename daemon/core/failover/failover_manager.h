@@ -47,6 +47,8 @@ class FailoverManager {
   const std::string& beside_owner() const { return executor_.beside_owner(); }
   std::vector<std::string> held() const { return executor_.held(); }
   void visit_states(const Executor::StateVisitor& visit) const { executor_.visit_states(visit); }
+  uint64_t request_checks(const std::string& group) { return executor_.request_checks(group); }
+  std::vector<std::pair<std::string, Space>> measured_space() const { return executor_.measured_space(); }
   Instant guard_until() const { return executor_.guard_until(); }
   ClusterContext context(Instant now) const { return group_scheduler_.context(now); }
   void on_time(Instant now);

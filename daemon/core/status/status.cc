@@ -1,6 +1,7 @@
 #include "core/status/status.h"
 
 #include <algorithm>
+#include <map>
 
 #include "base/text/shell_word.h"
 #include "build_config.h"
@@ -9,6 +10,7 @@
 #include "core/failover/placement/relation_state.h"
 #include "core/fencing/fencing_status.h"
 #include "core/status/connectivity_status.h"
+#include "core/status/resource_notices.h"
 #include "core/status/witness_status.h"
 #include "model/codes/released_text.h"
 #include "model/lun/store.h"
@@ -183,6 +185,7 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
     if (state != 1)
       for (auto& text : readiness_warnings(tree, node.key, readiness_problems))
         warn(status, warning::node_not_ready, {.node = node.name}, std::move(text));
+    if (state != 1) add_readiness_notes(tree, node.id, status);
     if (!enrolled)
       warn(status, warning::node_not_joined, {.node = node.name},
            fmt::format("node '{}' has not joined yet", node.name),
@@ -201,17 +204,8 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
   std::string key = group_path(name);
   bool wanted = tree.number(key, group::PersistentState) != 0;
   const std::string next = "Show the details with: holdfast why group " + shell_word(name);
-  const auto lost_disk = std::ranges::find_if(resources, [&](const std::string& resource) {
-    return state == GroupState::pending &&
-           resource_state(tree, resource, members) == ResourceState::online_pending &&
-           !published_value(tree.get(resource_path(resource), resource::Published),
-                            published_name::unreachable)
-                .empty();
-  });
-  if (lost_disk != resources.end()) {
-    warn(status, warning::group_offline, {.group = name},
-         fmt::format("group '{}' is stopped until the disk of '{}' answers again", name, *lost_disk),
-         "Check the array and its network. The group then starts by itself");
+  if (state == GroupState::pending) {
+    warn_of_blocked_start(tree, members, name, resources, status);
   } else if (state == GroupState::failed) {
     warn(status, warning::group_failed, {.group = name}, with_reason("group '" + name + "' failed", reason),
          next);
@@ -316,6 +310,7 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
 
 void warn_resource(const Tree& tree, const api::ResourceStatus& resource, api::Status* status) {
   const std::string& name = resource.name();
+  add_resource_notices(resource, status);
   if (const auto notice = published_value(resource.published(), published_name::warning); !notice.empty())
     warn(status, warning::resource_notice, {.resource = name}, "resource '" + name + "': " + notice);
   if (!published_value(resource.published(), published_name::unreachable).empty())
@@ -338,6 +333,9 @@ void warn_resource(const Tree& tree, const api::ResourceStatus& resource, api::S
   std::string failure =
       with_reason(fmt::format("resource '{}' failed on '{}'", name, subject.node), resource.message());
   if (failure.ends_with('.')) failure.pop_back();
+  if (const std::string command = leave_maintenance_command(tree, name);
+      !command.empty() && !published_value(resource.published(), published_name::failed_check).empty())
+    return warn(status, warning::resource_failed, subject, failure, "To start it again, run: " + command);
   if (!failover::is_unproven(tree, name))
     return warn(status, warning::resource_failed, subject, failure,
                 fmt::format("Show the details with: holdfast why resource {}", shell_word(name)));
@@ -371,8 +369,10 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
       add_properties(tree, key + "/Parameters", Scope::parameter, type, out->mutable_properties());
       add_unknown_parameters(tree, key + "/Parameters", type, out->mutable_properties());
     }
-    if (state == ResourceState::online) {
-      copy_list(tree.get(key, resource::Published), out->mutable_published());
+    const auto published = tree.get(key, resource::Published);
+    if (state == ResourceState::online || (state == ResourceState::online_pending &&
+                                           !published_value(published, published_name::update).empty())) {
+      copy_list(published, out->mutable_published());
       copy_list(tree.get(key, resource::PendingChanges), out->mutable_pending_changes());
     }
     // The monitor still controls such a resource, so the database has it as online.
@@ -519,9 +519,13 @@ void add_present(api::Status present, api::Status* status) {
   for (auto& node : *status->mutable_nodes())
     for (const auto& now : present.nodes())
       if (now.id() == node.id()) node.MergeFrom(now);
-  for (const auto& held : present.resources())
-    for (auto& resource : *status->mutable_resources())
-      if (resource.name() == held.name()) resource.set_held(held.held());
+  std::multimap<std::string_view, const api::ResourceStatus*> reported;
+  for (const auto& resource : present.resources()) reported.emplace(resource.name(), &resource);
+  for (auto& resource : *status->mutable_resources()) {
+    for (auto [entry, end] = reported.equal_range(resource.name()); entry != end; ++entry)
+      resource.MergeFrom(*entry->second);
+    if (resource.state() != static_cast<int32_t>(ResourceState::online)) resource.clear_space();
+  }
   present.clear_nodes();
   present.clear_resources();
   if (!status->cluster_name().empty()) present.clear_cluster_name();

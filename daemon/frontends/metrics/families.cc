@@ -77,6 +77,21 @@ void add_groups(const api::Status& s, Exposition& out) {
   out.add({}, s.left_size());
 }
 
+void add_space(const api::Status& s, Exposition& out) {
+  const auto add = [&](const char* name, const char* help, uint64_t (api::Space::*value)() const) {
+    out.gauge(name, help);
+    for (const auto& r : s.resources())
+      if (r.has_space())
+        out.add({{"resource", r.name()}, {"group", r.group()}}, static_cast<double>((r.space().*value)()));
+  };
+  add("holdfast_filesystem_size_bytes", "Size of the file system, without the blocks reserved for root.",
+      &api::Space::size_bytes);
+  add("holdfast_filesystem_free_bytes", "Free space of the file system.", &api::Space::free_bytes);
+  add("holdfast_filesystem_inodes", "Number of inodes of the file system.", &api::Space::inodes);
+  add("holdfast_filesystem_free_inodes", "Number of free inodes of the file system.",
+      &api::Space::free_inodes);
+}
+
 void add_health(const api::Status& s, Exposition& out) {
   const core::Health health = core::assess_health(s);
   out.gauge("holdfast_service_health", "Health of each service: 1 for the current state.");
@@ -132,6 +147,7 @@ std::string families(const api::Status& s, const std::map<std::string, FailoverC
   add_nodes(s, out);
   add_links(s, out);
   add_groups(s, out);
+  add_space(s, out);
   add_health(s, out);
   add_quorum(s, out);
   for (const auto& counter : s.counters())

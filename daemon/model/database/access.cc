@@ -205,7 +205,7 @@ Status check_permission(const api::Request& request, const Asker& asker) {
   if (request.has_command() || request.has_apply() || request.has_give_files()) action = "change the cluster";
   if (request.has_files()) action = "read checkpointed files";
   if (request.has_history()) action = "read the history, which may hold secrets";
-  if (request.has_node_preflight()) action = "run node checks";
+  if (request.has_node_preflight() || request.has_recheck()) action = "run node checks";
   if (request.has_exercise()) action = "list disks or run a fencing test";
   if (action == nullptr || asker.administrator) return {};
   return fail(ErrorCode::permission,

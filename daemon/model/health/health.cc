@@ -103,6 +103,9 @@ class Assessor {
                         fmt::format("Leave maintenance with: holdfast cluster maintenance --off {}:{}", kind,
                                     shell_word(name))};
     };
+    if (HealthProblem* stopped = own(warning::group_offline);
+        stopped != nullptr && group_.state_text() == "Pending" && !service_.in_maintenance.empty())
+      return Assessment{ServiceState::maintenance, stopped};
     if (!service_.in_maintenance.empty()) return of("group", service_.in_maintenance);
     const auto has_failed = [](const auto* resource) {
       return resource->state_text() == "Failed" && !resource->maintenance();
@@ -187,6 +190,9 @@ class Assessor {
 
   std::string current_step() const {
     if (!group_.moving_to().empty()) return "moving to " + group_.moving_to();
+    for (const auto* resource : service_.resources)
+      if (const auto cause = published_value(resource->published(), published_name::waiting); !cause.empty())
+        return fmt::format("'{}': {}", resource->name(), cause);
     for (const auto* resource : service_.resources)
       if (resource->state_text().ends_with("Pending"))
         return fmt::format("{} '{}'", resource->state_text() == "OnlinePending" ? "starting" : "stopping",

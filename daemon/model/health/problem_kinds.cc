@@ -26,6 +26,9 @@ constexpr auto warning_kinds = std::to_array<ProblemKind>({
      "Afterwards, start each node with: systemctl start holdfastd"},
     {warning::connectivity_lost, Severity::warning,
      "A gateway, probe host or health program fails on a node."},
+    {warning::disk_full, Severity::warning, "A file system is full."},
+    {warning::disk_space_low, Severity::warning,
+     "A file system has less free space or fewer free inodes than FreeSpaceWarning."},
     {warning::disk_unclear, Severity::warning, "A disk resource names no identity that all nodes share.", ""},
     {warning::failback_window_incomplete, Severity::warning, "A failback window has only one end.", ""},
     {warning::fence_device, Severity::warning, "A fence device is misconfigured, or has failed its test."},
@@ -108,6 +111,8 @@ constexpr auto finding_kinds = std::to_array<ProblemKind>({
     {finding::no_standby, Severity::warning, "No other node could take a service."},
     {finding::not_member, Severity::critical, "The answering node is outside the cluster.",
      "If this lasts, run on another node: holdfast cluster check"},
+    {finding::resource_note, Severity::note,
+     "A service runs a replaced program, a standby has another minor version, or a check cannot run.", ""},
     {finding::service_blocked, Severity::critical, "A resource is suspended, or its disk does not answer."},
 });
 

@@ -63,7 +63,8 @@ inline constexpr TextField EnrollmentRepeat{"EnrollmentRepeat"};
 inline constexpr TextField EnrollmentHash{"EnrollmentHash"}, CertificateRequest{"CertificateRequest"},
     Certificate{"Certificate"};
 inline constexpr ListField Unreachable{"Unreachable"}, ReadinessProblems{"Obstacles"},
-    FormerFingerprints{"FormerFingerprints"}, ProtectionCodes{"ProtectionCodes"};
+    ReadinessNotes{"ReadinessNotes"}, FormerFingerprints{"FormerFingerprints"},
+    ProtectionCodes{"ProtectionCodes"};
 // See model/state/connectivity.h.
 inline constexpr ListField ConnectivityProblems{"ConnectivityProblems"},
     ConnectivityConfirmed{"ConnectivityConfirmed"}, Gateways{"Gateways"};

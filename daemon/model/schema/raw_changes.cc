@@ -48,6 +48,7 @@ bool is_node_state(std::string_view name) {
                           FollowsAddresses,
                           Unreachable,
                           ReadinessProblems,
+                          ReadinessNotes,
                           ConnectivityProblems,
                           ConnectivityConfirmed,
                           ConnectivityJoins,

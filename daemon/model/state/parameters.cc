@@ -6,16 +6,17 @@
 
 namespace holdfast::core {
 
+void add_parameter(const char* name, const std::string& value, monitor::Order* order) {
+  auto* parameter = order->add_parameters();
+  parameter->set_name(name);
+  parameter->set_value(value);
+}
+
 void add_parameters(const Tree& tree, const std::string& resource, monitor::Order* order) {
   const Tree::Key* parameters = tree.find(parameters_path(resource));
   if (parameters == nullptr) return;
-  const auto add_flag = [&](const char* name) {
-    auto* flag = order->add_parameters();
-    flag->set_name(name);
-    flag->set_value("1");
-  };
-  if (failover::is_served_whole(tree, resource)) add_flag("ServedWhole");
-  if (!failover::mirror_of(tree, resource).empty()) add_flag("MirrorHalf");
+  if (failover::is_served_whole(tree, resource)) add_parameter("ServedWhole", "1", order);
+  if (!failover::mirror_of(tree, resource).empty()) add_parameter("MirrorHalf", "1", order);
   for (const auto& [name, value] : parameters->values) {
     auto* p = order->add_parameters();
     p->set_name(name);
@@ -29,9 +30,7 @@ void add_parameters(const Tree& tree, const std::string& resource, monitor::Orde
 void add_first_start(const Tree& tree, const std::string& resource, monitor::Order* order) {
   const Tree::Key& key = tree.key(resource_path(resource));
   if (key.get(resource::Type) != physical_disk::type_name || key.find(resource::OnlineMs) != nullptr) return;
-  auto* first = order->add_parameters();
-  first->set_name("FirstStart");
-  first->set_value("1");
+  add_parameter("FirstStart", "1", order);
 }
 
 }  // namespace holdfast::core

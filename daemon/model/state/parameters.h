@@ -8,6 +8,7 @@
 
 namespace holdfast::core {
 
+void add_parameter(const char* name, const std::string& value, monitor::Order* order);
 void add_parameters(const Tree& tree, const std::string& resource, monitor::Order* order);
 // Adds FirstStart=1 for a physical-disk that no node has reported online yet.
 void add_first_start(const Tree& tree, const std::string& resource, monitor::Order* order);

@@ -129,10 +129,13 @@ std::vector<monitor::Order> preflight_orders(const Tree& tree, NodeId node, cons
     order.set_resource(name);
     order.set_type(tree.get(path, resource::Type));
     add_parameters(tree, name, &order);
-    if (!published_value(tree.get(path, resource::Published), published_name::unreachable).empty()) {
-      monitor::Parameter& flag = *order.add_parameters();
-      flag.set_name("IsSilent");
-      flag.set_value("1");
+    if (!published_value(tree.get(path, resource::Published), published_name::unreachable).empty())
+      add_parameter("IsSilent", "1", &order);
+    if (order.type() == systemd_unit::type_name) {  // for its hints
+      const Tree::Key& key = tree.key(group_path(its_group));
+      add_parameter("Group", key.text(group::InstanceOf, its_group), &order);
+      if (const NodeId owner{key.get(group::Owner)}; !owner.is_none() && owner != node)
+        add_parameter("Owner", node_name(tree, owner), &order);
     }
     add_providers(tree, failover::resources_in(groups, its_group),
                   failover::resources_in(without_programs, its_group), name, &order);

@@ -16,6 +16,9 @@ struct ReadinessProblem {
   bool operator==(const ReadinessProblem&) const = default;
 };
 
+// `holdfast-monitor --preflight` begins the line of a note with this character.
+inline constexpr char note_line_mark = '\t';
+
 // As the database keeps them (node::Unreachable, node::ReadinessProblems): names for placement, reasons for
 // people.
 std::vector<std::string> names_of(const std::vector<ReadinessProblem>& readiness_problems);

@@ -250,6 +250,7 @@ void Resource::make_lanes() {
           [on_main] {
             on_main([](Resource& r) {
               if (auto* up = std::get_if<Up>(&r.life_)) up->is_alive_at = uptime_now();
+              if (auto* starting = std::get_if<ComingUp>(&r.life_)) starting->wants_check = true;
             });
           }});
 }
@@ -463,8 +464,8 @@ void Resource::finished_online(Outcome outcome, Instant now) {
   Up up;
   up.event_fd = outcome.event_fd;
   up.looks_alive_at = next_check(now, looks_alive_every_);
-  up.is_alive_at = next_check(now, is_alive_every_);
   const auto* starting = std::get_if<ComingUp>(&life_);
+  up.is_alive_at = starting != nullptr && starting->wants_check ? now : next_is_alive(now);
   const bool was_refreshed = starting != nullptr && starting->was_refreshed;
   up.review_at = was_refreshed ? now : next_check(now, review_interval);
   if (plugin_.review() == nullptr) up.review_at = Instant::infinite();

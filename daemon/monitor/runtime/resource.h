@@ -72,6 +72,7 @@ struct ResourceLife {
   };
   struct ComingUp {
     bool was_refreshed = false;
+    bool wants_check = false;
   };
   struct Up {
     int event_fd = -1;
@@ -211,6 +212,8 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   void settle(Instant now);
   void give_up_call(Instant now);
   static Instant next_check(Instant now, Duration every);
+  bool follows_update() const;
+  Instant next_is_alive(Instant now) const;
   void check(Instant now);
   void ask_for_reason(Instant now);
   bool must_be_held(Instant now) const;

@@ -11,6 +11,7 @@ namespace {
 
 // After a failure, the time for a cancelled call to return and make way for offline.
 constexpr Duration cancel_timeout = Duration::seconds(4);
+constexpr Duration update_check_interval = Duration::milliseconds(250);
 
 }  // namespace
 
@@ -18,6 +19,14 @@ constexpr Duration cancel_timeout = Duration::seconds(4);
 Instant Resource::next_check(Instant now, Duration every) {
   const Instant due = now + every;
   return due - Duration{due.ns % (every.ns / 10)};
+}
+
+bool Resource::follows_update() const {
+  return glue_->published().contains(published_name::update);
+}
+
+Instant Resource::next_is_alive(Instant now) const {
+  return next_check(now, follows_update() ? update_check_interval : is_alive_every_);
 }
 
 void Resource::check(Instant now) {
@@ -39,7 +48,9 @@ void Resource::check(Instant now) {
 void Resource::finished_check(Step step, const Outcome& outcome, Instant now) {
   auto* up = std::get_if<Up>(&life_);
   if (up == nullptr) return;
-  if (step == Step::is_alive) up->is_alive_at = std::min(up->is_alive_at, next_check(now, is_alive_every_));
+  // A stop by a package update is not a failure.
+  if (step == Step::event && outcome.code == HOLDFAST_OK && follows_update()) step = Step::is_alive;
+  if (step == Step::is_alive) up->is_alive_at = std::min(up->is_alive_at, next_is_alive(now));
   up->looks_alive_at = next_check(now, looks_alive_every_);
   if (outcome.code == HOLDFAST_OK && step != Step::event) {
     if (step == Step::is_alive) up->thorough_failed = false;

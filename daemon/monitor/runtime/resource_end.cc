@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/published_names.h"
 #include "base/time/clock.h"
 #include "base/time/lifetimes.h"
 #include "monitor/runtime/culprit.h"
@@ -231,7 +232,9 @@ Instant Resource::next_deadline() const {
 
 int Resource::event_fd() const {
   const auto* up = std::get_if<Up>(&life_);
-  return up != nullptr && up->event == Up::Event::awaited ? up->event_fd : -1;
+  return up != nullptr && up->event == Up::Event::awaited && !up->published.contains(published_name::update)
+             ? up->event_fd
+             : -1;
 }
 
 void Resource::event_fired(Instant now) {
@@ -299,7 +302,7 @@ void Resource::gripped(bool holds, const Outcome& outcome, Instant now) {
                  : fmt::format("Resumed the resource, because the lease was renewed. {}", outcome.text));
   // Checks missed meanwhile are due one interval from now.
   if (auto* up = std::get_if<Up>(&life_)) {
-    up->is_alive_at = next_check(now, is_alive_every_);
+    up->is_alive_at = next_is_alive(now);
     up->looks_alive_at = next_check(now, looks_alive_every_);
   }
   grip(now);

@@ -5,6 +5,7 @@
 #include "model/database/tree.h"
 #include "ops/session/output.h"
 
+#include "base/text/size.h"
 #include "base/text/utf8.h"
 #include "model/codes/released_text.h"
 #include "model/health/health.h"
@@ -44,12 +45,21 @@ std::string failover_time(const api::GroupStatus& g) {
   return tenths == 0 ? "" : fmt::format("would take ~{}.{} s", tenths / 10, tenths % 10);
 }
 
+std::string space_text(const api::ResourceStatus& r) {
+  if (!r.has_space()) return {};
+  const api::Space& space = r.space();
+  return fmt::format(
+      "{} of {} free{}", format_size(space.free_bytes()), format_size(space.size_bytes()),
+      space.inodes() == 0 ? "" : fmt::format(", {}% of inodes", space.free_inodes() * 100 / space.inodes()));
+}
+
 std::string resource_remark(const api::ResourceStatus& r) {
   std::string text = r.maintenance() ? "[maintenance] " : "";
   if (r.held()) text += "[held] ";
   if (!r.pending_changes().empty()) text += "[pending: " + join(r.pending_changes()) + "] ";
   if (const auto guarantee = published_value(r.published(), published_name::guarantee); !guarantee.empty())
     text += guarantee == "on" ? "[guarantee on] " : "[guarantee off] ";
+  if (r.has_space()) text += "[" + space_text(r) + "] ";
   return text + r.message();
 }
 
@@ -246,6 +256,7 @@ void print_resource(std::ostream& out, const api::ResourceStatus& r) {
   field(out, "State",
         r.state_text() + (r.maintenance() ? " [maintenance]" : "") + (r.held() ? " [held]" : ""));
   field(out, "Message", r.message());
+  field(out, "Space", space_text(r));
   if (!r.pending_changes().empty())
     field(out, "Pending",
           fmt::format("{} (in effect after: holdfast resource restart {})", join(r.pending_changes()),

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <mutex>
 
+#include "base/published_names.h"
 #include "base/text/shell_word.h"
 #include "base/time/clock.h"
 #include "fs-hooks/dismount/dismount.h"
@@ -19,6 +20,7 @@
 #include "resources/common/storage/udev_wait.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
+#include "space.h"
 
 namespace holdfast::files {
 namespace {
@@ -119,6 +121,8 @@ class Filesystem : public sdk::Instance {
     host_.publish("Device", node);
     host_.publish_if_set("Chosen", choice.record);
     host_.publish("FileSystemType", type);
+    RETURN_IF_ERROR(configure_space(context));
+    host_.request_check();  // The first measurement must not delay the start.
     return fmt::format("{} ({}) is mounted on {}.", node, type, settings.mount_point);
   }
 
@@ -143,7 +147,8 @@ class Filesystem : public sdk::Instance {
     return checks ? sdk::installed(context, "e2fsck", "e2fsprogs") : Status{};
   }
 
-  static Status review(const sdk::Context& context) {
+  Status review(const sdk::Context& context) {
+    RETURN_IF_ERROR(configure_space(context));
     // Settings::read() would resolve the mount point, which can hang.
     HOLDFAST_TRY(const auto choice, device_of(context.text("Device"), context));
     RETURN_IF_ERROR(storage::provided_device(context, choice.device));
@@ -193,7 +198,12 @@ class Filesystem : public sdk::Instance {
   Status is_alive() override {
     RETURN_IF_ERROR(looks_alive());
     const Current now = current();
-    return answers(now.settings.mount_point, now.device, statfs_limit);
+    HOLDFAST_TRY(const auto space, answers(now.settings.mount_point, now.device, statfs_limit));
+    space_.update(space);
+    host_.publish(published_name::space, fmt::format("{} {}", space_.measurement(), request_));
+    host_.publish_if_set(published_name::low, space_.low());
+    host_.publish_if_set(published_name::full, space_.full());
+    return {};
   }
 
   Result<std::string> control(const std::string& verb) override {
@@ -207,6 +217,14 @@ class Filesystem : public sdk::Instance {
 
  private:
   explicit Filesystem(sdk::Host host) : host_(host) {}
+
+  Status configure_space(const sdk::Context& context) {
+    HOLDFAST_TRY(const int64_t percent, context.number("FreeSpaceWarning", 10, 0, 99));
+    const std::string request = context.text(check_request, "0");
+    const bool is_requested = std::exchange(request_, request) != request;
+    if (space_.set_threshold(static_cast<uint64_t>(percent)) || is_requested) host_.request_check();
+    return {};
+  }
 
   static Result<storage::Choice> partition_of(const sdk::Context& context, const std::string& node,
                                               const disk::Partitions& partitions) {
@@ -309,8 +327,9 @@ class Filesystem : public sdk::Instance {
   }
 
   sdk::Host host_;
-  std::string warnings_;  // only serialized calls use it
-  std::mutex mutex_;      // guards what follows
+  std::string warnings_, request_;  // only serialized calls use these three
+  SpaceWatch space_;
+  std::mutex mutex_;  // guards what follows
   Settings settings_;
   dev_t device_ = 0;
   bool active_ = false;

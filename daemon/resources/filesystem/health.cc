@@ -39,14 +39,16 @@ Status look(const std::string& mount_point, Duration limit, const std::function<
 
 }  // namespace
 
-Status answers(const std::string& mount_point, dev_t device, Duration limit) {
-  return look(mount_point, limit, [&] {
-    struct statvfs space {};
+Result<struct statvfs> answers(const std::string& mount_point, dev_t device, Duration limit) {
+  const SharedWithHelper<struct statvfs> space;
+  if (!space) return fail(ErrorCode::internal, "Cannot allocate memory to check " + mount_point, errno);
+  RETURN_IF_ERROR(look(mount_point, limit, [&] {
     struct stat root {};  // an XFS that has shut itself down refuses this one only
     const char* point = mount_point.c_str();
-    if (statvfs(point, &space) != 0 || stat(point, &root) != 0) return errno;
+    if (statvfs(point, space.get()) != 0 || stat(point, &root) != 0) return errno;
     return root.st_dev == device ? 0 : EXDEV;
-  });
+  }));
+  return *space.get();
 }
 
 Status takes_changes(const std::string& mount_point, Duration limit) {

@@ -2,6 +2,7 @@
 // answer statvfs().
 #pragma once
 
+#include <sys/statvfs.h>
 #include <sys/types.h>
 
 #include <cstdint>
@@ -15,8 +16,9 @@ namespace holdfast::files {
 // The errors that ext4 has found on it in all its life; 0 for other types. `sys` is /sys, or a copy in tests.
 uint64_t errors_found(dev_t device, const std::string& sys = "/sys");
 
-// An error when it answers nothing but errors, or when the mount point leads to another device.
-Status answers(const std::string& mount_point, dev_t device, Duration limit);
+// Returns its free space. An error when it answers nothing but errors, or when the mount point leads to
+// another device.
+Result<struct statvfs> answers(const std::string& mount_point, dev_t device, Duration limit);
 
 // An error when it refuses to be changed. The attributes of its root are written once more for that: a
 // question for after an error. One that is frozen for a snapshot does not answer (timeout).

@@ -11,3 +11,4 @@ NUMBER(filesystem, HolderNotice, 1000, "Time for processes that use the file sys
 NUMBER(filesystem, HolderTake, 1000, "Time allowed to close the files of the remaining processes by force. With 0, they are killed instead", .range(0, 600000).in("ms"))
 NUMBER(filesystem, HolderKill, 1000, "Time for processes to exit after SIGKILL", .range(0, 600000).in("ms"))
 NUMBER(filesystem, FlushTimeout, 120000, "Timeout for writing cached data when the resource stops", .range(100, 3600000).in("ms"))
+NUMBER(filesystem, FreeSpaceWarning, 10, "Share of free space or inodes below which the status warns. With 0, only a full file system causes a warning", .range(0, 99).in("%").at_once().from_level(6))

@@ -1,11 +1,16 @@
 #include "preflight.h"
 
+#include "base/published_names.h"
 #include "base/text/shell_word.h"
+#include "base/time/clock.h"
+#include "package_update.h"
+#include "processes.h"
 #include "resources/common/process/command_line.h"
 #include "resources/common/systemd/boot.h"
 #include "resources/common/systemd/needs.h"
 #include "resources/common/systemd/words.h"
 #include "sdk/preflight.h"
+#include "service_needs.h"
 #include "timer.h"
 
 namespace holdfast {
@@ -31,8 +36,62 @@ Status has_its_needs(const sdk::Context& context, const std::string& name) {
 std::string config_difference(const sdk::Context& context) {
   const auto here = units::fingerprint_of_files(context.list("ConfigFiles"));
   if (!here) return here.error().text();
-  const std::string owners = context.of_owner(config_files);
-  return owners.empty() || context.list("ConfigFiles").empty() ? "" : units::difference(owners, *here);
+  const std::string owners = context.of_owner(published_name::config_files);
+  const std::string difference =
+      owners.empty() || context.list("ConfigFiles").empty() ? "" : units::difference(owners, *here);
+  return difference.empty() ? ""
+                            : fmt::format("{} (Copy the owner's files with: holdfast group copy-config {})",
+                                          difference, shell_word(context.text("Group", "GROUP")));
+}
+
+// The unit file of a package may change with each version, so such a difference is only a note.
+Result<std::string> unit_difference(const sdk::Context& context, const std::string& service,
+                                    const std::string& timer, std::vector<std::string>* notes) {
+  HOLDFAST_TRY(const bool compares, context.boolean("CompareFiles", true));
+  const std::string owners = context.of_owner(published_name::unit_files);
+  if (!compares || owners.empty()) return "";
+  const auto here = unit_fingerprint(service, timer, time_limit);
+  if (!here) return here.error().text();
+  std::string difference = units::difference(owners, *here);
+  const std::string theirs = context.of_owner(published_name::unit_package);
+  if (const std::string ours = difference.empty() ? "" : package_of_unit(service, time_limit).value_or("");
+      !ours.empty() && !theirs.empty() && ours != theirs) {
+    HOLDFAST_TRY(const units::Needs needs, units::read_needs(service, time_limit));
+    difference = units::difference(owners, *here, needs.unit_file);
+    if (notes->empty())
+      notes->push_back(
+          fmt::format("the unit is from {}, but the owner has {} (Update every node)", ours, theirs));
+  }
+  if (difference.empty()) return "";
+  return fmt::format(
+      "{} (Set CompareFiles=0, or make the files equal. Show the unit on each node with: systemctl cat {})",
+      difference, shell_word(timer.empty() ? service : timer));
+}
+
+// Checks the packages of the service, and the needs that its owner has published.
+Findings check_service(const sdk::Context& context, const std::string& unit) {
+  // All units of the node share this process, whose timeout would count as a readiness problem.
+  static const Instant deadline = uptime_now() + Duration::seconds(8);
+  if (uptime_now() >= deadline)
+    return {.notes = {"Cannot check the needs of the service: the checks of other units took too long"}};
+  const auto unconfigured = files_of_unit(unit, context.of_owner(published_name::main_program), time_limit)
+                                .and_then([](const auto& files) {
+                                  return unconfigured_packages(files, packages::State::in_script);
+                                });
+  if (unconfigured && !unconfigured->empty())
+    return {.problems = {{ErrorCode::busy, 0,
+                          fmt::format("the update of {} has not finished", join(*unconfigured)),
+                          "Wait for the package manager. If it has failed, run: dpkg --configure -a"}}};
+  const std::string command = needs_command(context, unit);
+  Findings findings = check_needs(needs_of_owner(context, command, unit), command, unit,
+                                  context.text("Owner", "NODE"), deadline);
+  if (!unconfigured) findings.notes.push_back(unconfigured.error().text());
+  return findings;
+}
+
+void add_finding(std::string* answer, const std::string& text) {
+  if (!text.empty() && answer->size() + text.size() + 1 < HOLDFAST_ANSWER_MAX)
+    append_item(*answer, {&finding_separator, 1}, text);
 }
 
 Result<std::string> last_line_of(const std::vector<std::string>& command, const KeepWaiting& keep_waiting) {
@@ -76,6 +135,16 @@ Result<std::string> unit_fingerprint(const std::string& service, const std::stri
   return trim(files + " " + more);
 }
 
+Result<std::string> package_of_unit(const std::string& unit, Duration limit) {
+  HOLDFAST_TRY(const units::Needs needs, units::read_needs(unit, limit));
+  if (!is_installed_file(needs.unit_file) || needs.unit_file.starts_with("/etc/")) return "";
+  HOLDFAST_TRY(const auto owners, packages::owners_of({needs.unit_file}));
+  if (owners.empty()) return "";
+  HOLDFAST_TRY(auto all, packages::installed());
+  const std::string& name = owners.begin()->second;
+  return fmt::format("{} {}", name, all[name].version);
+}
+
 Result<std::string> unit_preflight(const sdk::Context& context) {
   HOLDFAST_TRY(const std::string text, context.required("Unit"));
   HOLDFAST_TRY(const std::string name, units::unit_name(text));
@@ -89,26 +158,22 @@ Result<std::string> unit_preflight(const sdk::Context& context) {
     HOLDFAST_TRY(unit, job_of_timer(timer, time_limit));
     RETURN_IF_ERROR(check_startable(unit, time_limit));
   }
+  Findings findings = timer.empty() ? check_service(context, unit.name) : Findings();
+  std::string answer;
+  for (const auto& problem : findings.problems) add_finding(&answer, problem.text());
+  if (!answer.empty()) return fail(ErrorCode::not_found, answer);
   // The remaining findings are only warnings, because a checkpoint or another unit may create the missing
   // item.
   if (const Status has = has_its_needs(context, unit.name); !has) return has.error().text();
-  std::string doubts = config_difference(context);
+  add_finding(&answer, config_difference(context));
   // The mount points are unknown while the group is offline.
   if (const Status placed = context.provided("MountPoint") ? check_data_directory(context, {}) : Status();
       !placed)
-    append_item(doubts, ". ", placed.error().text());
-  if (!doubts.empty()) return doubts;
-  HOLDFAST_TRY(const bool compares, context.boolean("CompareFiles", true));
-  const std::string owners = context.of_owner(unit_files);
-  if (!compares || owners.empty()) return "";
-  const auto here = unit_fingerprint(unit.name, timer, time_limit);
-  if (!here) return here.error().text();
-  const std::string difference = units::difference(owners, *here);
-  return difference.empty() ? ""
-                            : fmt::format(
-                                  "{} (Set CompareFiles=0, or make the files equal. Show the unit on each "
-                                  "node with: systemctl cat {})",
-                                  difference, shell_word(name));
+    add_finding(&answer, placed.error().text());
+  HOLDFAST_TRY(const std::string difference, unit_difference(context, unit.name, timer, &findings.notes));
+  add_finding(&answer, difference);
+  for (const auto& note : findings.notes) add_finding(&answer, note_mark + note);
+  return answer;
 }
 
 }  // namespace holdfast

@@ -9,15 +9,14 @@
 
 namespace holdfast {
 
-// The owner publishes unit_fingerprint() under this name.
-inline constexpr const char* unit_files = "UnitFiles";
-inline constexpr const char* config_files = "ConfigChecksums";
-
 // Fails if the unit cannot be loaded, or would start at boot.
 Status check_startable(const units::Unit& unit, Duration limit);
 // Returns the fingerprint of a service and its timer. `timer` may be empty.
 Result<std::string> unit_fingerprint(const std::string& service, const std::string& timer, Duration limit);
+// Returns "NAME VERSION" of the package that has the unit's file, or an empty string.
+Result<std::string> package_of_unit(const std::string& unit, Duration limit);
 
+// Returns the findings in the form of a preflight's answer.
 Result<std::string> unit_preflight(const sdk::Context& context);
 
 // Fails unless DataDirectoryCommand is empty or prints a directory on a file system of the group.

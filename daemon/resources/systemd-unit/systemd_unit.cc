@@ -7,7 +7,10 @@
 #include <optional>
 #include <set>
 
+#include "base/published_names.h"
 #include "base/time/clock.h"
+#include "inspector.h"
+#include "package_update.h"
 #include "preflight.h"
 #include "resources/common/containers/control_group.h"
 #include "resources/common/containers/freezer.h"
@@ -75,6 +78,9 @@ class SystemdUnit : public sdk::Instance {
     RETURN_IF_ERROR(begin());
     // Forgets failures of before, which count towards the unit's StartLimitBurst=.
     RETURN_IF_ERROR(units::reset_failed(name_, order_patience));
+    update_.on_start();
+    inspector_.on_start(update_.started_at());
+    inspector_.configure(context, name_);
     auto started = units::start_unit(name_, time_limit(start_timeout_, "systemd is starting the unit."));
     if (!started && started.error().code == ErrorCode::cancelled && !host_.cancelled())
       return fail(ErrorCode::timeout,
@@ -83,7 +89,9 @@ class SystemdUnit : public sdk::Instance {
     if (!started) return fail(started.error());
     HOLDFAST_TRY(unit, units::read_unit(name_, order_patience));
     if (*started == "dependency") unit.result = *started;
-    if (!units::is_up(unit.active)) return fail(ErrorCode::io, units::what_happened(unit));
+    const bool is_up = units::is_up(unit.active);
+    if (!is_up && !update_.on_failed_start(name_, inspector_.program()))
+      return fail(ErrorCode::io, units::what_happened(unit));
     RETURN_IF_ERROR(started_as(unit));
     // terminate() may reset the members at any time.
     const auto external = outside();
@@ -96,9 +104,14 @@ class SystemdUnit : public sdk::Instance {
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     latch_outside(external->scopes(), order_patience);
     *event_fd = watch->fd();
-    stop_reported_ = false;
+    stop_reported_ = !is_up;
     publish_files();
     warning_.start_over();
+    if (!is_up) {
+      update_.poll();
+      return std::string();
+    }
+    inspector_.begin_if_due(control_group());
     warning_.tell(host_, *external);
     if (external->warning().empty() && !had_processes_) {
       const std::string warning = fmt::format(
@@ -185,22 +198,21 @@ class SystemdUnit : public sdk::Instance {
 
   Status is_alive() override {
     if (!timer_.empty()) return check_timer();
-    // Only in maintenance does a check follow a reported stop.
+    if (auto packages = inspector_.publish_result()) update_.on_started_early(std::move(*packages));
+    // Only in maintenance or during a package update does a check follow a stop.
     if (stop_reported_) adopt_restarted_unit();
-    if (auto end = end_seen()) {
-      stop_reported_ = true;
-      units::Unit unit = units::unit_from(name_, *end);
-      if (end->empty())  // it ended while systemd could not tell
-        if (auto now = units::read_unit(name_, check_patience)) unit = *now;
-      return fail(ErrorCode::not_found, units::what_happened(unit));
-    }
+    if (const auto end = end_seen()) return check_stopped(*end);
+    update_.poll();
     auto state = units::read_state(name_, check_patience);
+    const bool has_processes = units::ControlGroup(control_group()).populated();
+    if (const auto end = end_seen()) return check_stopped(*end);
     if (state) {
       silent_ = false;
       if (units::is_up(state->active)) {
         // A unit that is made of an init script stays active whatever becomes of its daemon.
-        if (!forks_ || units::ControlGroup(control_group()).populated()) {
+        if (!forks_ || has_processes) {
           refresh_workloads_and_files();
+          inspector_.begin_if_due(control_group());
           return {};
         }
         return fail(ErrorCode::not_found,
@@ -212,7 +224,7 @@ class SystemdUnit : public sdk::Instance {
                   whole ? units::what_happened(*whole) : name_ + " is " + state->active + ".");
     }
     // systemd is busy (daemon-reload, daemon-reexec) or in trouble. The service is not, as long as it runs.
-    if (had_processes_ && !units::ControlGroup(control_group()).populated())
+    if (had_processes_ && !has_processes)
       return fail(ErrorCode::not_found,
                   fmt::format("All processes of {} have exited, and systemd does not answer: {}", name_,
                               state.error().text()));
@@ -229,15 +241,23 @@ class SystemdUnit : public sdk::Instance {
   }
 
   Status review(const sdk::Context& context) {
-    if (const auto files = context.list("ConfigFiles"); std::exchange(config_files_, files) != files)
+    RETURN_IF_ERROR(configure_live(context));
+    const bool is_requested = inspector_.configure(context, name_);
+    if (const auto files = context.list("ConfigFiles");
+        std::exchange(config_files_, files) != files || is_requested)
       publish_files();
+    if (!timer_.empty())
+      host_.publish(published_name::checked, context.text(check_request, "0"));
+    else if (!stop_reported_)
+      inspector_.begin_if_due(control_group());
     if (!needs_) {
       HOLDFAST_TRY(needs_, units::read_needs(name_, state_timeout));
     }
     for (const auto& program : needs_->programs)
       RETURN_IF_ERROR(sdk::present_on_owner(context, program, X_OK));
     for (const auto& path : needs_->paths) RETURN_IF_ERROR(sdk::present_on_owner(context, path));
-    return {};
+    return inspector_.start_problem().empty() ? Status()
+                                              : fail(ErrorCode::not_found, inspector_.start_problem());
   }
 
   Status hold() override {
@@ -247,12 +267,13 @@ class SystemdUnit : public sdk::Instance {
     freezer_ = std::make_unique<units::Freezer>(control_group_);
     auto frozen = freezer_->freeze();
     outside_->freeze();
-    if (!timer_.empty()) {
+    // systemd may have queued a run of a job already, and a package script may start a stopped unit.
+    if (!timer_.empty() || update_.is_waiting()) {
       if (!frozen && units::ControlGroup(control_group_).populated() &&
           frozen.error().code != ErrorCode::not_found)
         return frozen;
-      freezer_->freeze_new_processes();  // systemd may have queued a run already.
-      return timer_switch_.suspend();
+      freezer_->freeze_new_processes();
+      return timer_.empty() ? Status() : timer_switch_.suspend();
     }
     // One without processes has nothing to freeze, and nothing that could do harm.
     if (!frozen && up_ && !had_processes_) return {};
@@ -268,7 +289,7 @@ class SystemdUnit : public sdk::Instance {
   }
 
  private:
-  explicit SystemdUnit(sdk::Host host) : host_(host) {}
+  explicit SystemdUnit(sdk::Host host) : host_(host), update_(host), inspector_(host) {}
 
   Status configure(const sdk::Context& context) {
     HOLDFAST_TRY(std::string text, context.required("Unit"));
@@ -276,6 +297,28 @@ class SystemdUnit : public sdk::Instance {
     config_files_ = context.list("ConfigFiles");
     HOLDFAST_TRY(start_timeout_, context.milliseconds("StartTimeout", 0, 0, 86'400'000));
     HOLDFAST_TRY(stop_timeout_, context.milliseconds("StopTimeout", 0, 0, 86'400'000));
+    return configure_live(context);
+  }
+
+  Status configure_live(const sdk::Context& context) {
+    HOLDFAST_TRY(const int64_t package_timeout, context.number("PackageTimeout", 120, 0, 86'400));
+    update_.set_timeout(Duration::seconds(package_timeout));
+    return {};
+  }
+
+  // `end` has the properties of the unit at its stop, unless systemd was unable to report them.
+  Status check_stopped(const units::Properties& end) {
+    const bool is_new = !std::exchange(stop_reported_, true);
+    if (is_new || !update_.is_waiting()) {
+      units::Unit unit = units::unit_from(name_, end);
+      if (end.empty()) unit = units::read_unit(name_, check_patience).value_or(unit);
+      if (!units::was_stopped_in_order(unit) ||
+          !update_.on_stopped_from_outside(name_, inspector_.program())) {
+        update_.on_failed();
+        return fail(ErrorCode::not_found, units::what_happened(unit));
+      }
+    }
+    update_.poll();
     return {};
   }
 
@@ -309,6 +352,7 @@ class SystemdUnit : public sdk::Instance {
     }
     RETURN_IF_ERROR(started);
     publish_files();
+    host_.publish(published_name::checked, "0");
     warning_.start_over();
     return fmt::format("{} is active, and starts {}.", timer_, name_);
   }
@@ -351,12 +395,16 @@ class SystemdUnit : public sdk::Instance {
 
   void adopt_restarted_unit() {
     const auto state = units::read_state(name_, order_patience);
-    const std::lock_guard lock(mutex_);
-    if (!state || !units::is_up(state->active) || !watch_) return;
-    // A changed Slice= moves the unit to a control group that the cleanup record does not cover.
-    if (!state->control_group.empty() && state->control_group != control_group_) return;
-    units::Bus::shared().reset(watch_);
+    if (!state || !units::is_up(state->active)) return;
+    {
+      const std::lock_guard lock(mutex_);
+      // A changed Slice= moves the unit to a control group that the cleanup record does not cover.
+      if (!watch_ || (!state->control_group.empty() && state->control_group != control_group_)) return;
+      units::Bus::shared().reset(watch_);
+    }
     stop_reported_ = false;
+    update_.on_started_from_outside();
+    inspector_.hurry();
   }
 
   // For the preflight of the other nodes. When systemd is busy it is left to the next check.
@@ -364,10 +412,10 @@ class SystemdUnit : public sdk::Instance {
     const auto files = unit_fingerprint(name_, timer_, check_patience);
     if (files && std::exchange(unit_checksums_, *files) != *files) needs_.reset();
     files_due_ = uptime_now() + (files ? files_every : Duration{});
-    if (files && !files->empty()) host_.publish(unit_files, *files);
+    if (files && !files->empty()) host_.publish(published_name::unit_files, *files);
     // The preflight reports invalid ConfigFiles.
     if (const auto sums = units::fingerprint_of_files(config_files_); sums && !sums->empty())
-      host_.publish(config_files, *sums);
+      host_.publish(published_name::config_files, *sums);
   }
 
   // Notes it for the sweep; from here on terminate ends it.
@@ -477,6 +525,8 @@ class SystemdUnit : public sdk::Instance {
   }
 
   sdk::Host host_;
+  PackageUpdate update_;
+  UnitInspector inspector_;
   Instant files_due_;
   bool stop_reported_ = false;
   std::string unit_checksums_;

@@ -1,6 +1,7 @@
 #include "service/host/host_sampler.h"
 #include <utility>
 #include "base/disk_identity.h"
+#include "base/system/packages.h"
 #include "base/time/clock.h"
 #include "base/witness_name.h"
 #include "check/node/preflight.h"
@@ -29,10 +30,14 @@ HostSampler::Sample HostSampler::sample(const core::Tree& tree, Sequence sequenc
     expires_ = uptime_now() + sample_reuse_max;
     has_disks_ =
         !core::failover::resources_with(tree, core::resource::Type, core::physical_disk::type_name).empty();
+    has_units_ =
+        !core::failover::resources_with(tree, core::resource::Type, core::systemd_unit::type_name).empty();
     last_.fingerprint = NodePreflight::fingerprint_of(tree);
   }
   if (is_outdated || has_disks_) last_.unreachable = out_of_reach(tree);
   Sample out = last_;
+  // A package can start a unit, or add and remove the files that it needs.
+  if (has_units_) out.fingerprint += static_cast<uint64_t>(packages::last_change().ns);
   if (is_outdated) out.probes = plan_probes(tree, config);
   if (config.repeat_logins && is_started_by_boot_) find_absent_disk(tree, config, &out);
   return out;

@@ -34,7 +34,7 @@ class HostSampler {
   std::unique_ptr<netaddr::Watcher> network_;
   Sample last_;
   Sequence sequence_;
-  bool has_disks_ = false;
+  bool has_disks_ = false, has_units_ = false;
   Instant expires_;
   std::optional<core::Tree> replica_;  // until the node has the database
   const bool is_started_by_boot_ = is_started_by_boot();

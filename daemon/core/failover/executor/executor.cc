@@ -183,6 +183,7 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
       auto it = locals_.find(name);
       if (it == locals_.end()) continue;
       it->second.wanted = it->second.started_here = false;
+      it->second.full_disk = {};
       if (active(it->second)) dirty_groups_.add(group.name);
       if (std::exchange(it->second.uses_files, false)) host_.files_lost(name);
       if (it->second.machine.is<Machine::Orphaned>() && host_.members().contains(group.owner) &&
@@ -194,6 +195,10 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
     stop_waits_.erase(group.name);
     return;
   }
+  // A measurement may have arrived, and the result decides about a failover.
+  for (const auto& name : names)
+    if (const auto it = locals_.find(name); it != locals_.end() && it->second.full_disk.is_measuring)
+      settle(name, it->second, now);
   GroupRun run = read_run(group, names, now);
   if (!is_in(true, run.goals)) end_turn(group);
   follow_outages(run, now);
@@ -213,8 +218,8 @@ bool Executor::at_rest(const GroupRun& run, Instant now) const {
   for (size_t i = 0; i < run.locals.size(); ++i) {
     const Local& local = *run.locals[i];
     if (!(local.wanted ? online(local) : local.machine.is<Machine::Offline>()) || local.machine.must_fail() ||
-        local.outage.is_open(now) || local.clear_in != run.group.generation ||
-        !host_.files_kept(run.resources[i].name))
+        local.outage.is_open(now) || !local.full_disk.filesystem.empty() ||
+        local.clear_in != run.group.generation || !host_.files_kept(run.resources[i].name))
       return false;
   }
   return true;
@@ -322,6 +327,7 @@ void Executor::evaluate_resource(const GroupRun& run, size_t i, Instant now) {
   Local& local = *run.locals[i];
   settle(resource.name, local, now);
   retire_if_replaced(resource.name, local, now);
+  follow_full_disk(run, i, now);
   clear(run.group, resource.name, local, now);
   if ((run.group.maintenance || resource.maintenance) && !run.overrides_maintenance) return;
   drive(run, i, now);

@@ -72,6 +72,9 @@ class Executor {
       std::function<void(const std::string& resource, ResourceState, const std::string& message,
                          const std::vector<std::string>& published)>;
   void visit_states(const StateVisitor& visit) const;
+  // Makes the group's running resources repeat their checks. Returns the number of the request.
+  uint64_t request_checks(const std::string& group);
+  std::vector<std::pair<std::string, Space>> measured_space() const;  // of the local file systems
   // The time by which all removed nodes have lost their lease and suspended their resources (R3).
   Instant guard_until() const;
   Instant next_deadline() const { return wake_at_; }
@@ -98,6 +101,13 @@ class Executor {
     Instant checks_excused_until;  // Failed checks are no failures until then.
     bool is_open(Instant now) const { return !since.is_never() || now < excused_until; }
   };
+  struct FullDisk {          // of a resource that has failed
+    std::string filesystem;  // Empty, unless that file system was full at the failure.
+    Instant since;           // the first such failure
+    uint64_t request = 0;    // the newest request for a measurement
+    Instant requested_at;
+    bool is_measuring = false;  // The failure is counted when the answer has arrived.
+  };
   struct Local {
     Machine machine;
     std::string group;
@@ -106,6 +116,8 @@ class Executor {
     size_t context = 0;   // context_hash() of the last ONLINE or REFRESH
     Start start;
     Outage outage;
+    FullDisk full_disk;
+    uint64_t check_request = 0;    // the newest for its plug-in
     uint64_t clear_in = 0;         // The generation in which no removed node can still run it (R3).
     std::string told;              // Its `Left` note in the database, if any.
     bool wanted = false;           // The resource should start as soon as possible.
@@ -145,6 +157,7 @@ class Executor {
   bool announced(Instant now);
   void ask_for_failover(const failover::GroupFacts& group, const Resources& resources);
   void settle(const std::string& name, Local& local, Instant now);
+  void count_failure(const std::string& name, Local& local, Instant now);
   void terminate(const std::string& name, Local& local, Instant now);
   bool may_start(const GroupRun& run, const failover::ResourceFacts& resource, Local& local, Instant now);
   bool is_permitted(const GroupRun& run, const std::string& resource, Local& local) const;
@@ -163,6 +176,7 @@ class Executor {
   void evaluate_resource(const GroupRun& run, size_t i, Instant now);
   void drive(const GroupRun& run, size_t i, Instant now);
   void publish(const GroupRun& run, const std::vector<std::string>& resources, Instant now);
+  std::vector<std::string> published_of(const std::string& name, const Local& local) const;
   void add_states(Edit& edit, std::string& what, const failover::GroupFacts& group,
                   const std::vector<std::string>& resources) const;
   bool ready(const Local& local) const { return monitors_.ready(local.monitor); }
@@ -214,8 +228,16 @@ class Executor {
   // executor_outage.cc
   void follow_outages(const GroupRun& run, Instant now);
   void follow_disk_outage(const std::string& disk, Local& local, Instant now);
-  static std::vector<std::string> published_of(const Local& local);
   bool is_outage_shared(const std::string& disk) const;
+
+  // executor_space.cc
+  uint64_t next_check_request();
+  std::vector<std::string> measured_providers(const failover::ResourceFacts& resource) const;
+  bool is_full(const std::string& filesystem) const;
+  void request_measurement(const std::vector<std::string>& filesystems, FullDisk* state, Instant now);
+  bool awaits_measurement(const failover::ResourceFacts& resource, Local& local, Instant now);
+  void restart_on_full_disk(const failover::ResourceFacts& resource, Local& local, Instant now);
+  void follow_full_disk(const GroupRun& run, size_t i, Instant now);
 
   // executor_guard.cc
   Instant guard_until(const std::string& resource) const;
@@ -261,7 +283,8 @@ class Executor {
   bool awaits_lease_ = false;
   std::string beside_owner_;
   uint64_t next_order_ = 1;
-  Instant all_held_at_;  // When the removed nodes have suspended everything.
+  uint64_t check_requests_ = 0;  // the newest number
+  Instant all_held_at_;          // When the removed nodes have suspended everything.
   Instant wake_at_ = Instant::infinite();
 };
 

@@ -95,7 +95,7 @@ bool Executor::advance(GroupRun& run, const std::set<std::string>& reported, Ins
 
 bool Executor::restart_is_due(const GroupRun& run, size_t i) {
   const uint64_t request = run.resources[i].restart_request;
-  return request != 0 && request != run.locals[i]->start.restart;
+  return (request != 0 && request != run.locals[i]->start.restart) || run.locals[i]->machine.wants_restart();
 }
 
 bool Executor::is_sound(const GroupRun& run, size_t i) {
@@ -103,8 +103,8 @@ bool Executor::is_sound(const GroupRun& run, size_t i) {
   const ResourceFacts& resource = run.resources[i];
   if (!online(local) || local.start.generation != run.group.generation || local.machine.must_fail())
     return false;
-  const bool stays =
-      (resource.maintenance && !run.overrides_maintenance) || (run.goals[i] && !restart_is_due(run, i));
+  const bool stays = (resource.maintenance && !run.overrides_maintenance) ||
+                     (run.goals[i] && !restart_is_due(run, i) && !local.machine.awaits_update());
   return stays && !local.replaced && provided(run, i);
 }
 

@@ -18,13 +18,6 @@ Duration in_ms(uint64_t number) {
 
 }  // namespace
 
-// A disk stays marked as unreachable while it restarts, so that the status can tell an outage from a start.
-std::vector<std::string> Executor::published_of(const Local& local) {
-  if (online(local)) return local.machine.published();
-  if (local.outage.since.is_never()) return {};
-  return {fmt::format("{}=1", published_name::unreachable)};
-}
-
 bool Executor::is_outage_shared(const std::string& disk) const {
   const Tree& tree = host_.database();
   const auto resources = tree.resources_of(tree.get(resource_path(disk), resource::Group));

@@ -27,8 +27,11 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
   order.set_needs_stop_command(traits_of(facts.type).needs_stop_command);
   order.set_maintenance(group.maintenance || facts.maintenance);
   order.set_offline_after_failure(!failover::is_storage(facts.type));
-  if (const auto local = locals_.find(name); local != locals_.end())
+  if (const auto local = locals_.find(name); local != locals_.end()) {
     order.set_awaits_storage(local->second.awaits_storage);
+    if (local->second.check_request != 0)
+      add_parameter(check_request, std::to_string(local->second.check_request), &order);
+  }
   order.set_tolerated_check_failures(static_cast<uint32_t>(facts.tolerated_check_failures));
   order.set_pending_timeout_ms(
       static_cast<uint32_t>(std::min<int64_t>(facts.pending_timeout.ms(), INT32_MAX)));
@@ -102,9 +105,30 @@ void Executor::refresh(const std::string& name, Local& local) {
   host_.order(std::move(order));
 }
 
+// A resource that restarts names the cause, so that the status can tell an outage from a start. The needs of a
+// unit stay until it has found them again, because the choice of its next node depends on them.
+std::vector<std::string> Executor::published_of(const std::string& name, const Local& local) const {
+  std::vector<std::string> items;
+  if (online(local))
+    items = local.machine.published();
+  else if (!local.outage.since.is_never())
+    items = {fmt::format("{}=1", published_name::unreachable)};
+  else if (!local.full_disk.filesystem.empty())
+    items = {fmt::format("{}={}", published_name::full_disk, local.full_disk.filesystem)};
+  const Tree::Key& key = host_.database().key(resource_path(name));
+  if (key.get(resource::Type) != systemd_unit::type_name) return items;
+  const auto stored = key.get(resource::Published);
+  for (const char* prefix : {published_name::main_program, published_name::needs})
+    if (const auto has_prefix = [&](const std::string& item) { return item.starts_with(prefix); };
+        std::ranges::none_of(items, has_prefix))
+      std::ranges::copy_if(stored, std::back_inserter(items), has_prefix);
+  std::ranges::sort(items);
+  return items;
+}
+
 void Executor::visit_states(const StateVisitor& visit) const {
   for (const auto& [name, local] : locals_)
-    visit(name, local.machine.visible_state(), local.machine.message(), published_of(local));
+    visit(name, local.machine.visible_state(), local.machine.message(), published_of(name, local));
 }
 
 namespace {
@@ -136,7 +160,7 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
     const bool online = Executor::online(local);
     const bool same_message =
         local.machine.message().empty() || key.get(resource::Message) == local.machine.message();
-    const auto published = published_of(local);
+    const auto published = published_of(name, local);
     const bool same_published = (!online && published.empty()) || key.get(resource::Published) == published;
     const uint64_t restarts = local.machine.failures();
     const bool same_restarts = (current ? key.get(resource::Restarts) : 0) == restarts;
@@ -201,7 +225,7 @@ void Executor::publish(const GroupRun& run, const std::vector<std::string>& reso
   const auto count = [&](const std::string& name) {
     const Local& local = locals_.at(name);
     if (local.group != group.name) return;
-    settled = settled && !local.machine.is_pending();
+    settled = settled && !local.machine.is_pending() && !local.full_disk.is_measuring;
     is_awaited = is_awaited || has_new_record(name, local);
     // No other node starts the resource while the database has a `Left` note for it (R7).
     ended = ended && !active(local) && local.told.empty() && host_.files_kept(name);

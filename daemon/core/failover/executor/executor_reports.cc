@@ -18,7 +18,7 @@ void Executor::on_report(monitor::Report report, Instant now, bool is_adoption) 
   report.set_message(without_secrets_of(host_.database(), name, report.message()));
   for (auto& value : *report.mutable_published())
     if (value.name() == published_name::failed_check || value.name() == published_name::start_problem ||
-        value.name() == published_name::waiting)
+        value.name() == published_name::waiting || value.name().starts_with(published_name::note_prefix))
       value.set_value(without_secrets_of(host_.database(), name, value.value()));
   reported_[local.group].insert(name);
   dirty_groups_.add(local.group);
@@ -35,8 +35,9 @@ void Executor::on_report(monitor::Report report, Instant now, bool is_adoption) 
     machine.add_published("MonitorProcessId=" + std::to_string(pid));
   settle(name, local, now);
   // Only progress and success leave the rest of the group's evaluation valid.
-  if (!was_pending || machine.has_failed() || machine.is<Machine::Terminating, Machine::StopFailed>() ||
-      report.state() == monitor::FAILED || (machine.is_pending() && !machine.chosen().empty()))
+  if (!was_pending || machine.has_failed() || machine.awaits_update() ||
+      machine.is<Machine::Terminating, Machine::StopFailed>() || report.state() == monitor::FAILED ||
+      (machine.is_pending() && !machine.chosen().empty()))
     runs_.erase(local.group);
 }
 
@@ -47,18 +48,22 @@ void Executor::settle(const std::string& name, Local& local, Instant now) {
     send(name, local, monitor::Order::TERMINATE, now);
   if (now < machine.deadline()) wake(machine.deadline());
   // An adopted resource can fail before its restart policy is known.
-  if (machine.is<Machine::Crashed>() && (!on_probation() || host_.ready())) {
-    const auto facts = failover::read_resource(host_.database(), name);
-    Machine::Blame blame = Machine::Blame::resource;
-    if (now < local.outage.excused_until && (local.outage.since.is_never() || machine.may_blame_storage()))
-      blame = Machine::Blame::storage;
-    if (facts.maintenance || failover::read_group(host_.database(), facts.group).maintenance)
-      blame = Machine::Blame::maintenance;
-    machine.count_failure(facts, blame, now);
-  }
+  if (machine.is<Machine::Crashed>() && (!on_probation() || host_.ready())) count_failure(name, local, now);
   for (auto& event : machine.take_events())
     host_.event(std::move(event.kind), name, std::move(event.old_value), std::move(event.new_value),
                 std::move(event.cause));
+}
+
+void Executor::count_failure(const std::string& name, Local& local, Instant now) {
+  Machine& machine = local.machine;
+  const auto facts = failover::read_resource(host_.database(), name);
+  if (facts.maintenance || failover::read_group(host_.database(), facts.group).maintenance)
+    return machine.count_failure(facts, Machine::Blame::maintenance, now);
+  if (now < local.outage.excused_until && (local.outage.since.is_never() || machine.may_blame_storage()))
+    return machine.count_failure(facts, Machine::Blame::storage, now);
+  if (awaits_measurement(facts, local, now)) return;
+  if (!local.full_disk.filesystem.empty()) return restart_on_full_disk(facts, local, now);
+  machine.count_failure(facts, Machine::Blame::resource, now);
 }
 
 void Executor::terminate(const std::string& name, Local& local, Instant now) {

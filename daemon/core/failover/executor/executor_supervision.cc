@@ -47,7 +47,7 @@ void Executor::check_supervised_groups(Instant now) {
 
 // Returns true if the resource has been online for this time. Otherwise, its group is evaluated again then.
 bool Executor::has_lasted(const Local& local, Duration time, Instant now) {
-  if (!online(local)) return false;
+  if (!online(local) || local.machine.awaits_update()) return false;
   const Instant end = local.machine.online_since() + time;
   if (now >= end) return true;
   // Rounding up lets the resources of a large group share their updates.
@@ -82,7 +82,8 @@ void Executor::end_supervision(Edit& edit, const failover::GroupFacts& group,
   const auto all_have_lasted = [&](Duration time) {
     return std::ranges::all_of(resources, [&](const std::string& name) {
       const Local& local = locals_.at(name);
-      return !(active(local) || local.machine.is<Machine::Restarting>()) || has_lasted(local, time, now);
+      return !(active(local) || local.machine.is<Machine::Restarting, Machine::Crashed>()) ||
+             has_lasted(local, time, now);
     });
   };
   const auto runs = [&] {

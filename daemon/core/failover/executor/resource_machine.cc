@@ -18,8 +18,23 @@ constexpr Duration storage_recheck_after = Duration::seconds(5);
 
 std::vector<std::string> published_by(const monitor::Report& report) {
   std::vector<std::string> items;
-  for (const auto& value : report.published()) items.push_back(value.name() + "=" + value.value());
+  for (const auto& value : report.published())
+    if (value.name() != published_name::space || !parse_space(value.value()))
+      items.push_back(value.name() + "=" + value.value());
   return items;
+}
+
+std::optional<Space> space_in(const monitor::Report& report) {
+  for (const auto& value : report.published())
+    if (value.name() == published_name::space) return parse_space(value.value());
+  return std::nullopt;
+}
+
+// Returns why a package update keeps the service stopped, or an empty string.
+std::string update_wait_in(const std::vector<std::string>& published) {
+  return published_value(published, published_name::update).empty()
+             ? ""
+             : published_value(published, published_name::waiting);
 }
 
 bool is_solicited(const monitor::Report& report) {
@@ -52,11 +67,19 @@ std::string ResourceMachine::chosen() const {
   return is<Online>() ? published_value(published_, published_name::chosen) : "";
 }
 
+bool ResourceMachine::awaits_update() const {
+  return is<Online>() && !update_wait_in(published_).empty();
+}
+
+bool ResourceMachine::wants_restart() const {
+  return is<Online>() && published_value(published_, published_name::update) == update_phase::restart;
+}
+
 ResourceState ResourceMachine::visible_state() const {
   if (is<Offline>()) return ResourceState::offline;
+  if (is<Starting, Restarting>() || awaits_update()) return ResourceState::online_pending;
   if (is<Online>()) return ResourceState::online;
-  if (is<Starting, Restarting>()) return ResourceState::online_pending;
-  return is<Stopping, Terminating>() ? ResourceState::offline_pending : ResourceState::failed;
+  return is<Stopping, Terminating, Crashed>() ? ResourceState::offline_pending : ResourceState::failed;
 }
 
 Instant ResourceMachine::may_start_at(const ResourceFacts& facts) const {
@@ -80,6 +103,7 @@ void ResourceMachine::on_order(monitor::Order::Action action, const ResourceFact
     if (is<Exhausted>()) ++retries_;
     error_ = ErrorCode::ok;
     published_.clear();
+    space_.reset();
     state_ = Starting{limit};
   } else if (action == monitor::Order::OFFLINE) {
     state_ = Stopping{limit};
@@ -117,15 +141,18 @@ void ResourceMachine::on_report(const monitor::Report& report, const ResourceFac
 void ResourceMachine::on_online(const monitor::Report& report, bool only_suspension, Instant now) {
   if (!is<Starting, Online>() || (is<Online>() && only_suspension)) return;
   const bool had_failed_check = !published_value(published_, published_name::failed_check).empty();
+  const std::string last_wait = update_wait_in(published_);
   published_ = published_by(report);
-  message_ = report.message();
+  space_ = space_in(report);
+  const std::string wait = update_wait_in(published_);
+  message_ = wait.empty() ? report.message() : wait;
   if (const auto failure = published_value(published_, published_name::failed_check);
       failure.empty() == had_failed_check)
     tell(failure.empty() ? "Online" : "Failed", failure);
-  if (is<Online>()) return;
-  state_ = Online{};
+  if (is<Online>() && wait == last_wait) return;
+  if (!is<Online>()) state_ = Online{};
   online_since_ = now;
-  tell("Online", message_);
+  tell(wait.empty() ? "Online" : "OnlinePending", message_);
 }
 
 void ResourceMachine::on_progress(const monitor::Report& report, const ResourceFacts& facts, Instant now) {
@@ -286,6 +313,11 @@ void ResourceMachine::count_failure(const ResourceFacts& facts, Blame blame, Ins
     const bool restarts = facts.restart_action != 0 && failures_.size() <= facts.restart_threshold;
     state_ = restarts ? State(Restarting{now + facts.restart_delay}) : State(Exhausted{});
   }
+}
+
+void ResourceMachine::restart_uncounted(Instant at) {
+  HOLDFAST_ASSERT((is<Crashed, Restarting>()));
+  state_ = Restarting{at};
 }
 
 void ResourceMachine::cancel_restart(Instant now) {

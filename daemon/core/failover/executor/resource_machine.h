@@ -10,6 +10,7 @@
 
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
+#include "model/state/space.h"
 #include "proto/monitor.pb.h"
 
 namespace holdfast::core {
@@ -74,6 +75,10 @@ class ResourceMachine {
   bool must_fail() const { return is<Online>() && std::get<Online>(state_).must_fail; }
   bool awaits_cleanup() const { return is<Orphaned>() && std::get<Orphaned>(state_).is_unexamined; }
   bool is_suspended() const { return is_suspended_ && is_active(); }
+  // True for an Online resource whose service a package update has stopped.
+  bool awaits_update() const;
+  // True if the plug-in asks for a restart that counts as no failure.
+  bool wants_restart() const;
   ResourceState visible_state() const;
   // When the executor must call on_deadline(), or infinity.
   Instant deadline() const;
@@ -83,6 +88,7 @@ class ResourceMachine {
   size_t failures() const { return failures_.size(); }
   const std::string& message() const { return message_; }
   const std::vector<std::string>& published() const { return published_; }
+  const std::optional<Space>& space() const { return space_; }  // the last report of a file system
   // The value that the plug-in wants to have stored as Chosen, or an empty string.
   std::string chosen() const;
   std::vector<Event> take_events() { return std::exchange(events_, {}); }
@@ -107,6 +113,8 @@ class ResourceMachine {
   void request_failure();
   // Applies the restart policy to a resource that is Crashed.
   void count_failure(const failover::ResourceFacts& facts, Blame blame, Instant now);
+  // Sets the next start of a resource that is Crashed or Restarting, without using up a restart.
+  void restart_uncounted(Instant at);
   // Turns Restarting into Exhausted. The next retry follows after the usual pause.
   void cancel_restart(Instant now);
   void forget_failures();
@@ -133,6 +141,7 @@ class ResourceMachine {
   bool is_suspended_ = false;
   std::string message_;
   std::vector<std::string> published_;
+  std::optional<Space> space_;
   std::vector<Event> events_;
 };
 

@@ -26,6 +26,7 @@ constexpr bool (*all_rules[])(Subject&) = {
     drain,
     answer_failover_request,
     leave_poor_connectivity,
+    leave_overdue_update,
     retry,
     find_node_for_start,
     make_room_for_follower,

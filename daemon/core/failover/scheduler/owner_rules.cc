@@ -11,6 +11,7 @@
 #include "model/state/node_maintenance.h"
 #include "model/state/retries.h"
 #include "model/state/supervised.h"
+#include "proto/published.h"
 
 namespace holdfast::core::rules {
 namespace {
@@ -238,6 +239,25 @@ bool drain(Subject& s) {
   }
   if (is_drained) s.allow_failback(admission.to);
   return s.start_move(admission, why);
+}
+
+// This is a planned move, and no failure. Without a ready node, the owner soon starts the resource in place.
+bool leave_overdue_update(Subject& s) {
+  const auto overdue = std::ranges::find_if(s.resources, [&](const std::string& name) {
+    return resource_state(s.tree, name) == ResourceState::online_pending &&
+           published_value(s.tree.get(resource_path(name), resource::Published), published_name::update) ==
+               update_phase::overdue;
+  });
+  if (overdue == s.resources.end() || !s.links.leader.empty() || s.key.get(group::FailoverThreshold) == 0)
+    return false;
+  const NodeSet unready = s.now.members - nodes_ready_for(s.now, s.group.name);
+  const Admission admission =
+      s.admit(MoveKind::drain, unready | s.group.move_failed_on | NodeSet::of(s.group.owner));
+  if (!admission) return false;
+  s.allow_failback(admission.to);
+  return s.start_move(
+      admission, fmt::format("the package update of '{}' on '{}' has exceeded PackageTimeout; {}", *overdue,
+                             s.owner_name(), admission.text));
 }
 
 bool find_node_for_start(Subject& s) {

@@ -52,6 +52,7 @@ bool continue_move(Subject& s);
 bool choose_owner_after_cold_start(Subject& s);
 bool leave_unfit_owner(Subject& s);
 bool drain(Subject& s);
+bool leave_overdue_update(Subject& s);
 bool find_node_for_start(Subject& s);
 // failure_rules.cc
 bool return_failed_move(Subject& s);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/published_names.h"
 #include "model/state/group_state.h"
 
 namespace holdfast::core::testing {
@@ -39,7 +40,11 @@ void FakeNode::propose(const Transaction& transaction, std::string cause,
 
 void FakeNode::order(monitor::Order order) {
   const auto action = order.action();
-  if (action == monitor::Order::REFRESH) return;
+  if (action == monitor::Order::REFRESH) {
+    for (const auto& parameter : order.parameters())
+      if (parameter.name() == check_request) cluster_.measure(order.resource(), parameter.value());
+    return;
+  }
   Resource& r = resources[order.resource()];
   if (!order.type().empty()) r.type = order.type();
   r.monitor = order.monitor();
@@ -376,6 +381,28 @@ void FakeCluster::finish(FakeNode& n, const std::string& name, uint64_t order, m
     p->set_value("naa." + name);
   }
   report(n, std::move(out));
+  if (state == monitor::ONLINE && behaviours[name].measures_space)
+    after(delay_max + Duration::milliseconds(1), [this, name] { measure(name, "0"); });
+}
+
+void FakeCluster::measure(const std::string& name, const std::string& request) {
+  if (!behaviours[name].measures_space) return;
+  std::map<std::string, std::string> values{{published_name::space, "1000 500 100 50 " + request}};
+  if (behaviours[name].is_full) values[published_name::full] = "space";
+  publish(name, values);
+}
+
+void FakeCluster::publish(const std::string& name, const std::map<std::string, std::string>& values) {
+  monitor::Report out;
+  out.set_resource(name);
+  out.set_state(monitor::ONLINE);
+  for (const auto& [key, value] : values) {
+    auto* item = out.add_published();
+    item->set_name(key);
+    item->set_value(value);
+  }
+  for (auto& [id, n] : nodes)
+    if (n.resources.contains(name) && n.resources[name].state == monitor::ONLINE) report(n, out);
 }
 
 void FakeCluster::fail(const std::string& name) {

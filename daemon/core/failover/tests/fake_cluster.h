@@ -32,6 +32,8 @@ struct Behaviour {
   int terminate_fails = 0;  // The number of failing attempts.
   bool terminate_hangs = false;
   bool outlives_monitor = false;  // The cleanup cannot stop it either.
+  bool measures_space = false;    // It answers check requests, like a file system.
+  bool is_full = false;
 };
 
 class FakeCluster;
@@ -115,6 +117,8 @@ class FakeCluster {
   // An empty name selects the shared monitor.
   void kill_monitor(int id, const std::string& monitor = {}, const std::string& faulting_plugin = {});
   void fail(const std::string& resource);
+  // Replaces the published values of the online resource.
+  void publish(const std::string& resource, const std::map<std::string, std::string>& values);
   void command(Edit edit);  // Commits an edit as an administrator.
 
   void run(Duration d);
@@ -166,6 +170,7 @@ class FakeCluster {
   void finish(FakeNode& node, const std::string& resource, uint64_t order, monitor::State state,
               uint32_t error);
   void report(FakeNode& node, monitor::Report report);
+  void measure(const std::string& resource, const std::string& request);
   void end_incarnation(FakeNode& node);
   void sweep(FakeNode& node);
   void sweep_at_last(FakeNode& node, const std::string& monitor);

@@ -43,7 +43,9 @@ std::string object_of(const api::Warning& warning) {
 
 Problem warning_problem(const api::Status& status, const api::Warning& warning) {
   return make_problem(
-      warning.code() == core::warning::new_resource_failed ? Onset::at_once : Onset::after_delay,
+      warning.code() == core::warning::new_resource_failed || warning.code() == core::warning::disk_full
+          ? Onset::at_once
+          : Onset::after_delay,
       warning.code() == core::warning::stop_failed ? Level::error : Level::warning, "warning",
       object_of(warning), status.cluster_name() + ": " + warning.text(), "holdfast cluster status\n");
 }

@@ -53,7 +53,8 @@ Json to_json(const std::string& group, const std::vector<Verdict>& verdicts,
              const std::optional<TakeoverTime>& time) {
   Json nodes = Json::array();
   for (const auto& v : verdicts)
-    nodes.push_back({{"node", v.node}, {"owner", v.owner}, {"ready", v.ready}, {"why", v.why}});
+    nodes.push_back(
+        {{"node", v.node}, {"owner", v.owner}, {"ready", v.ready}, {"why", v.why}, {"notes", v.notes}});
   return {{"group", group}, {"nodes", nodes}, {"takeover", to_json(time)}};
 }
 
@@ -67,6 +68,9 @@ void print(std::ostream& out, const std::string& group, const std::vector<Verdic
       table.row({i == 0 ? v.node : "", (i == 0 ? "no: " : "    ") + in_one_line(v.why[i])});
   }
   table.print(out, "  ");
+  for (const auto& v : verdicts)
+    for (const auto& note : v.notes)
+      out << in_one_line(fmt::format("  Note for {}: {}", v.node, note)) << "\n";
 }
 
 }  // namespace

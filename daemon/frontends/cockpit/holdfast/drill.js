@@ -5,10 +5,10 @@ import { el } from "./dom.js";
 import { table } from "./table.js";
 import { badge, lines } from "./words.js";
 
-/** @param {{nodes: {node: string, owner: boolean, ready: boolean, why: string[]}[], warnings: string[]}} result */
+/** @param {{nodes: {node: string, owner: boolean, ready: boolean, why: string[], notes?: string[]}[], warnings: string[]}} result */
 function resultView({ nodes, warnings }) {
-    const rows = nodes.map(({ node, owner, ready, why }) =>
-        ({ key: node, cells: [node, owner ? badge("owner", "quiet") : badge(ready ? "yes" : "no"), lines(why)] }));
+    const rows = nodes.map(({ node, owner, ready, why, notes = [] }) =>
+        ({ key: node, cells: [node, owner ? badge("owner", "quiet") : badge(ready ? "yes" : "no"), lines([...why, ...notes.map(note => `Note: ${note}`)])] }));
     return [table("Drill", ["Node", "Can run the group", "Why"], rows), warnings.map(text => el("p", { class: "note" }, text))];
 }
 

@@ -12,7 +12,7 @@ import { causeView, serviceBadge } from "./health.js";
 import { prepareStorage } from "./prepare.js";
 import { nodesText, relationsView, restrictions } from "./relations.js";
 import { factList, section, sectionWith, table } from "./table.js";
-import { badge, dateAndTime, groupBadges } from "./words.js";
+import { badge, dateAndTime, groupBadges, spaceText } from "./words.js";
 
 const EVENTS = 10;
 // The padding and borders of a section, and the width above which two sections share a row.
@@ -73,7 +73,7 @@ function resourceRow(page, group, resource) {
         cells: [el("div", {}, name, address && el("small", {}, address)),
             el("div", {}, badge(resource.state_text), " ",
                 el("button", { type: "button", class: "link", "aria-label": `Why is ${name} ${resource.state_text}?`, onclick: () => explainResource(page, resource) }, "Why?"),
-                [resource.message, pending].map(text => text && el("small", {}, text))),
+                [resource.message, resource.space && spaceText(resource.space), pending].map(text => text && el("small", {}, text))),
             type, resource.dependencies.map(entry => entry.replaceAll("|", " or ")).join(", "),
             actionButtons(page.cluster, [edit, ...resourceActions(page.cluster, group, resource, page.tell)], name)],
     };

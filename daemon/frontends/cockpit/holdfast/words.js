@@ -20,6 +20,19 @@ export function duration(us) {
     return us < 120e6 ? `${(us / 1e6).toFixed(2)} s` : `${Math.round(us / 60e6)} min`;
 }
 
+// As the command line has it.
+function size(bytes) {
+    const units = ["bytes", "KiB", "MiB", "GiB", "TiB", "PiB"];
+    let unit = 0;
+    for (; bytes >= 10240 && unit + 1 < units.length; ++unit)
+        bytes = Math.floor(bytes / 1024);
+    return `${bytes} ${units[unit]}`;
+}
+
+export function spaceText({ size_bytes, free_bytes, inodes, free_inodes }) {
+    return `${size(free_bytes)} of ${size(size_bytes)} free` + (inodes > 0 ? `, ${Math.floor(free_inodes * 100 / inodes)}% of inodes` : "");
+}
+
 export function count(number, one, many = one + "s") {
     return `${number} ${number === 1 ? one : many}`;
 }

@@ -80,8 +80,11 @@ Result<Json> drill_group(const ops::Context& context, client::Client& client, co
   HOLDFAST_TRY(const auto results, ops::drill(context, client, *group));
   Json nodes = Json::array();
   for (const auto& result : results)
-    nodes.push_back(
-        {{"node", result.node}, {"owner", result.owner}, {"ready", result.ready}, {"why", result.why}});
+    nodes.push_back({{"node", result.node},
+                     {"owner", result.owner},
+                     {"ready", result.ready},
+                     {"why", result.why},
+                     {"notes", result.notes}});
   return Json{{"nodes", nodes}, {"warnings", ops::drill_targets(context, status, name)}};
 }
 

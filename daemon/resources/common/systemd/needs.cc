@@ -14,6 +14,7 @@
 
 #include "base/crc32c.h"
 #include "base/io/read_file.h"
+#include "base/strings.h"
 #include "resources/common/systemd/bus.h"
 
 namespace holdfast::units {
@@ -72,11 +73,18 @@ std::map<std::string, std::string> checksums_in(const std::string& fingerprint) 
   return out;
 }
 
+bool is_leftover_copy(const std::string& path) {
+  const std::string suffix = std::filesystem::path(path).extension();
+  return path.ends_with('~') || suffix.starts_with(".dpkg-") || suffix.starts_with(".ucf-") ||
+         suffix == ".swp" || suffix == ".rpmnew" || suffix == ".rpmsave";
+}
+
 }  // namespace
 
 Result<Needs> read_needs(const std::string& name, Duration limit) {
   HOLDFAST_TRY(Properties all, Bus::shared().all_properties(object_of(name), limit));
   Needs out;
+  out.unit_file = all["FragmentPath"].text;
   for (const auto& unit : all["Requires"].list)
     if (unit.ends_with(".service") || unit.ends_with(".socket")) out.units.push_back(unit);
   if (all["DynamicUser"].number == 0) {
@@ -137,15 +145,29 @@ Result<std::string> fingerprint_of_files(std::vector<std::string> paths) {
   return rest.empty() ? out : fmt::format("{} {}:ConfigFiles", out, crc32c(rest.data(), rest.size()));
 }
 
-std::string difference(const std::string& owners, const std::string& here) {
+std::string difference(const std::string& owners, const std::string& here, const std::string& except) {
+  constexpr size_t named_max = 3;
+  std::vector<std::string> found;
+  const auto add = [&](const std::string& path, std::string text) {
+    if (path != except && path != "/usr" + except && !is_leftover_copy(path))
+      found.push_back(std::move(text));
+  };
   auto own = checksums_in(here);
   for (const auto& [path, checksum] : checksums_in(owners)) {
-    const auto found = own.extract(path);
+    const auto same = own.extract(path);
     if (checksum == elsewhere) continue;
-    if (!found) return fmt::format("the owner has {}, and this node does not", path);
-    if (found.mapped() != checksum) return fmt::format("{} differs from the owner's", path);
+    if (!same)
+      add(path, fmt::format("the owner has {}, and this node does not", path));
+    else if (same.mapped() != checksum)
+      add(path, fmt::format("{} differs from the owner's", path));
   }
-  return own.empty() ? "" : fmt::format("this node has {}, and the owner does not", own.begin()->first);
+  for (const auto& [path, checksum] : own)
+    add(path, fmt::format("this node has {}, and the owner does not", path));
+  if (found.size() > named_max) {
+    found[named_max - 1] = fmt::format("{} more files differ", found.size() - named_max + 1);
+    found.resize(named_max);
+  }
+  return join(found, "; ");
 }
 
 }  // namespace holdfast::units

@@ -11,7 +11,7 @@ namespace holdfast::units {
 
 struct Needs {
   std::vector<std::string> programs, paths;
-  std::string user, group;
+  std::string unit_file, user, group;
   std::vector<std::string> units;
 };
 Result<Needs> read_needs(const std::string& name, Duration limit);
@@ -21,7 +21,8 @@ Result<Needs> read_needs(const std::string& name, Duration limit);
 Result<std::string> fingerprint(const std::string& name, Duration limit);
 // The same for up to 200 files and directories. Files that only some users can read get a short checksum.
 Result<std::string> fingerprint_of_files(std::vector<std::string> paths);
-// Describes how two fingerprints differ, or returns an empty string.
-std::string difference(const std::string& owners, const std::string& here);
+// Describes how two fingerprints differ, or returns an empty string. Ignores the file `except`, and the copies
+// that editors and package managers leave behind.
+std::string difference(const std::string& owners, const std::string& here, const std::string& except = {});
 
 }  // namespace holdfast::units

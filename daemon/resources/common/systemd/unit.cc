@@ -1,5 +1,6 @@
 #include "resources/common/systemd/unit.h"
 
+#include <csignal>
 #include <string_view>
 
 #include "base/time/clock.h"
@@ -73,6 +74,15 @@ Result<std::string> run_job(const char* method, const std::string& name, const K
 
 bool is_up(const std::string& active_state) {
   return active_state == "active" || active_state == "reloading" || active_state == "refreshing";
+}
+
+// Result says "success" even after a crash if ExecStart= has the prefix "-".
+bool was_stopped_in_order(const Unit& unit) {
+  const bool has_crashed =
+      unit.exit_code == CLD_EXITED
+          ? unit.exit_status != 0
+          : unit.exit_code != 0 && unit.exit_status != SIGTERM && unit.exit_status != SIGINT;
+  return unit.job != 0 || (unit.result == "success" && !has_crashed);
 }
 
 bool has_ended(const Unit& unit) {

@@ -39,6 +39,8 @@ struct Unit {
 
 // True for the states in which a unit does its work.
 bool is_up(const std::string& active_state);
+// For a unit that is no longer up: true if it was asked to stop, and false if it has crashed.
+bool was_stopped_in_order(const Unit& unit);
 // True when nothing of it runs, and nothing is about to.
 bool has_ended(const Unit& unit);
 
