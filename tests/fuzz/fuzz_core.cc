@@ -201,6 +201,10 @@ wire::Peer message(Input& in, CoreWorld& w) {
     }
     default:
       if (in.flag()) break;  // no body
+      if (in.flag()) {
+        m.mutable_space_report()->add_filesystems()->set_resource(message_text(in));
+        break;
+      }
       m.mutable_live_report()->set_sequence(sequence(in, w));
       for (uint64_t n = in.below(4); n > 0; --n) {
         auto* resource = m.mutable_live_report()->add_resources();

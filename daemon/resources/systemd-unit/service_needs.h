@@ -1,5 +1,5 @@
 // The locales, files and version that a running service needs on each node. A command supplies the knowledge
-// of the service. See NeedsCommand in docs/reference/resource-types.md.
+// of the service. See docs/reference/service-needs.md.
 #pragma once
 
 #include <sys/types.h>

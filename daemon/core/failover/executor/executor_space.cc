@@ -72,11 +72,12 @@ void Executor::request_measurement(const std::vector<std::string>& filesystems, 
 bool Executor::awaits_measurement(const failover::ResourceFacts& resource, Local& local, Instant now) {
   const auto filesystems = measured_providers(resource);
   FullDisk& state = local.full_disk;
-  if (!std::exchange(state.is_measuring, true)) request_measurement(filesystems, &state, now);
+  // recognize_old_failures() needs the failures of an adopted monitor counted at once.
+  if (announced_ && !std::exchange(state.is_measuring, true)) request_measurement(filesystems, &state, now);
   const auto is_outdated = [&](const std::string& name) {
     return locals_.at(name).machine.space()->check_request < state.request;
   };
-  if (now < state.requested_at + measurement_timeout && std::ranges::any_of(filesystems, is_outdated)) {
+  if (state.is_measuring && now < state.requested_at + measurement_timeout && std::ranges::any_of(filesystems, is_outdated)) {
     wake(state.requested_at + measurement_timeout);
     return true;
   }
