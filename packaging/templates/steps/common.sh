@@ -4,12 +4,17 @@
 #
 # The file of a service sets $user and $programs, and defines these functions:
 #   supports_unit   succeeds if the file is made for $unit
-#   read_settings   sets $configured (the data directory), $port, $version, $config_dir and $listen
-#   check_settings  refuses settings that configure cannot handle
+#   find_service    sets $version, $program, $config_dir, and $config_file, which receives the new settings
+#   read_settings   asks $program what its next start would use, with the files in $draft if that is set.
+#                   Sets $configured (the data directory), $port and $listen.
+#   check_settings  refuses settings that new_settings cannot handle
+#   new_settings    prints a $config_file that points the service to $shared and $address
+#   check_draft     refuses the settings that read_settings has found in $draft. $original is the current data directory.
+#   check_server    asks the running server for its paths and addresses, and refuses if the move would lose any
 #   check_data      refuses a data directory that a copy would not preserve
 #   own_data        prints something if the data directory has more than a new installation
 #   leave_boot      does what `systemctl disable` leaves undone
-#   configure       points the service to $shared and $address, with replace_file
+#   admit_clients   lets $clients log in, with replace_file
 #   probe PORT      connects to $address without a login
 # shellcheck disable=SC2034,SC2154  # variables are shared with the file of the service
 set -euo pipefail
@@ -24,6 +29,9 @@ saved=/var/backups/holdfast-prepare/$unit
 # Names the node and directory from which $shared was copied, and their state at that time.
 record=.holdfast-origin
 spare_mib=64
+scratch=/run/holdfast-step-$unit
+# A copy of $config_dir with the new settings, while check_next_start runs.
+draft=
 
 # Uses standard error, so that it also works in a command substitution.
 report() { printf 'holdfast-%s %s\n' "$1" "${2//$'\n'/ }" >&2; }
@@ -34,8 +42,29 @@ refuse() {
   exit 1
 }
 
+# Arguments: cause, hint.
+refuse_unknown() { refuse "the paths of the data cannot be determined: $1" "$2"; }
+
 is_within() { [[ $1/ == "$2"/* ]]; }
 is_active() { systemctl is-active --quiet -- "$unit"; }
+unit_property() { systemctl show -P "$1" -- "$unit"; }
+
+# Runs a program that sees $draft in place of $config_dir.
+with_draft() {
+  # shellcheck disable=SC2016  # the inner shell expands its arguments
+  [[ -z $draft ]] || set -- unshare --mount sh -c 'mount --bind "$1" "$2" && shift 2 && exec "$@"' sh "$draft" "$config_dir" "$@"
+  "$@"
+}
+
+# Arguments: further options of systemd-run, and a command. Runs it as the unit's user, in the unit's view of the files.
+in_unit() {
+  local line properties=()
+  while IFS= read -r line; do
+    [[ $line == *= ]] || properties+=(--property="$line")
+  done < <(systemctl show -p User,Group,SupplementaryGroups,RootDirectory,PrivateTmp,ProtectHome,ProtectSystem \
+    -p ReadWritePaths,ReadOnlyPaths,InaccessiblePaths,TemporaryFileSystem,BindPaths,BindReadOnlyPaths -- "$unit")
+  systemd-run --quiet --pipe --wait --collect --property=RuntimeMaxSec=120 "${properties[@]}" "$@" </dev/null
+}
 
 # Both servers work in their data directory. This also finds a server that systemd did not start.
 is_in_use() {
@@ -46,10 +75,30 @@ is_in_use() {
   return 1
 }
 
-listens_on_address() {
+# Argument: an address or a host name.
+listens_on() {
   local any=0.0.0.0 list=,${listen// /},
-  [[ $address != *:* ]] || any=::
-  [[ $list == *,\*,* || $list == *,"$any",* || $list == *,"$address",* ]]
+  [[ $1 != *:* ]] || any=::
+  [[ $list == *,\*,* || $list == *,"$1",* || ($1 != \* && $list == *,"$any",*) ]]
+}
+
+listens_on_address() { listens_on "$address"; }
+
+# Arguments: the port and the list of addresses of the running server.
+check_addresses_kept() {
+  local item items hint="Correct the files in $config_dir, or apply them first: systemctl restart $unit"
+  [[ $1 == "$port" ]] || refuse "the server listens on port $1, but its next start would use port $port" "$hint"
+  IFS=', ' read -ra items <<<"$2"
+  for item in "${items[@]}"; do
+    listens_on "$item" || refuse "the server listens on '$2', but its next start would use '$listen'" "$hint"
+  done
+}
+
+# Arguments: the name and the value of a setting that names a key, a certificate or a similar file.
+check_not_left_behind() {
+  local path=${2#FILE:}
+  [[ $path != /* || $original == "$shared" ]] || ! is_within "$(realpath -m -- "$path")" "$original" ||
+    refuse "$1 is $2, but the service will no longer use $original" "Copy the file to /etc on every node, and set that path"
 }
 
 # Changes whenever a server has run on the directory.
@@ -78,10 +127,20 @@ replace_file() {
   rm "$saved/draft"
 }
 
+# step_stop reloads systemd, so the checks must see the unit as its files describe it.
+check_loaded() {
+  local file is_stale
+  [[ $(unit_property LoadState) == loaded ]] || refuse "the unit $unit is missing or masked" "Install the service on every node"
+  is_stale=$(unit_property NeedDaemonReload)
+  # NeedDaemonReload misses a new directory of drop-ins.
+  for file in /etc/systemd/system/{"$unit","${unit/@*/@}"}.service.d/*.conf; do
+    [[ "$(unit_property DropInPaths) " == *"/${file##*/} "* ]] || is_stale=yes
+  done
+  [[ $is_stale == no ]] || refuse "the files of $unit have changed since systemd read them" "Run: systemctl daemon-reload"
+}
+
 check_unit() {
   local trigger
-  [[ $(systemctl show -P LoadState -- "$unit") == loaded ]] ||
-    refuse "the unit $unit is missing or masked" "Install the service on every node"
   for trigger in $(systemctl show -P TriggeredBy -- "$unit"); do
     ! systemctl is-active --quiet -- "$trigger" ||
       refuse "$trigger can start the service during the copy" "Run: systemctl disable --now $trigger"
@@ -104,6 +163,117 @@ check_dependents() {
     [[ $other == *.target || $other == "${unit%@*}.service" || $(systemctl is-enabled -- "$other") != enabled ]] ||
       refuse "$other would start $unit at boot" "$hint"
   done
+}
+
+# The systemd-unit plug-in refuses a unit that systemd reaches from default.target. This follows the same dependencies.
+# Arguments: the units whose dependency on $unit will be removed.
+check_not_at_boot() {
+  local boot name parent i queue=("$unit")
+  local -A first=(["$unit"]='')  # For each unit in the queue, the last unit on its way to $unit.
+  boot=$(systemctl show -P Id default.target)
+  for ((i = 0; i < ${#queue[@]}; i++)); do
+    name=${queue[i]}
+    for parent in $(systemctl show -P WantedBy,RequiredBy,UpheldBy,BoundBy,TriggeredBy -- "$name"); do
+      [[ -z ${first[$parent]+seen} ]] || continue
+      ((i > 0)) || [[ " $* " != *" $parent "* ]] || continue
+      first[$parent]=${first[$name]:-$parent}
+      queue+=("$parent")
+      [[ $parent == "$boot" ]] || continue
+      name=${first[$parent]}
+      [[ $name != *.target ]] || refuse "$name would start $unit at boot" "Remove that dependency. Show it with: systemctl cat $name"
+      refuse "$name would start $unit at boot" "Remove its dependency on $unit, or run: systemctl disable --now $name"
+    done
+  done
+}
+
+# Prints the units whose dependency on $unit step_stop removes.
+boot_links() {
+  local link
+  [[ $unit != *@* ]] || echo "${unit%@*}.service"
+  for link in /etc/systemd/system/*.{wants,requires}/"$unit".service; do
+    link=${link%.*/*}
+    echo "${link##*/}"
+  done
+}
+
+# The unit must see the same directory as we do, on a writable mount. The nearest existing parent stands for $shared.
+check_sandbox() {
+  local directory=$shared granted seen expected
+  mountpoint -q "$mount_point" || directory=${mount_point%/*}/.
+  until [[ -d $directory ]]; do directory=${directory%/*}; directory=${directory:-/}; done
+  directory=$(realpath -- "$directory")
+  expected="$(stat -c %d:%i "$directory") rw*"
+  # A path below that parent can be an exception, which takes effect once the path exists.
+  for granted in $(unit_property ReadWritePaths,BindPaths); do
+    granted=$(realpath -m -- "/${granted#*/}")
+    granted=${granted%%:*}
+    ! is_within "$shared" "$granted" || [[ -e $granted ]] || expected='[0-9]*'
+  done
+  # shellcheck disable=SC2016,SC2053  # the inner shell expands its argument, and $expected is a pattern
+  seen=$(in_unit sh -c 'cd "$1" && echo $(stat -c %d:%i .) $(findmnt -nro VFS-OPTIONS -T . | tail -n 1)' sh "$directory" 2>&1) && [[ $seen == $expected ]] ||
+    refuse "$unit cannot write to $shared, because its user or its sandbox has no write access to $directory" \
+      "Set another MountPoint, or change ProtectHome, ProtectSystem or ReadWritePaths with: systemctl edit $unit"
+}
+
+# Asks the kernel whether an enforcing profile of the server allows a file below $shared, as aa_query_file_path(2) does.
+check_apparmor() {
+  local apparmor=/sys/kernel/security/apparmor profile pid name mask allow deny query read_write=6 profiles=("$program" "${program##*/}")
+  [[ -e $apparmor/profiles ]] || return 0
+  profile=$(unit_property AppArmorProfile)
+  [[ -z $profile ]] || profiles=("${profile#-}")
+  pid=$(unit_property MainPID)
+  if [[ -e /proc/$pid/attr/apparmor/current ]]; then profiles+=("$(sed 's/ (.*)$//' "/proc/$pid/attr/apparmor/current")"); fi
+  for profile in "${profiles[@]}"; do
+    grep -qxF -- "$profile (enforce)" "$apparmor/profiles" || continue
+    allow=0 deny=0
+    exec {query}<>"$apparmor/.access"
+    printf 'label\0%s\0\2%s' "$profile" "$shared/directory/file" >&"$query"
+    while read -r name mask; do
+      case $name in allow) allow=$mask ;; deny) deny=$mask ;; esac
+    done < <(cat <&"$query")
+    exec {query}<&-
+    (((allow & ~deny & read_write) == read_write)) ||
+      refuse "the AppArmor profile $profile does not let the server write to $shared" \
+        "Add the rules '$shared/ r,' and '$shared/** rwk,' to its file in /etc/apparmor.d/local, and run: systemctl reload apparmor"
+  done
+}
+
+# Argument: the DataDirectoryCommand, which the systemd-unit plug-in runs before each start. It splits the words in the same way.
+check_data_directory_command() {
+  local i character quote='' word words=() output
+  for ((i = 0; i <= ${#1}; i++)); do
+    character=${1:i:1}
+    if [[ $character == \\ && $quote != \' ]]; then
+      i=$((i + 1))
+      word+=${1:i:1}
+    elif [[ -n $quote ]]; then
+      if [[ $character == "$quote" ]]; then quote=''; else word+=$character; fi
+    elif [[ $character == [\"\'] ]]; then
+      quote=$character word+=''
+    elif [[ $character == [^$' \t\n'] ]]; then
+      word+=$character
+    elif [[ -v word ]]; then
+      words+=("$word")
+      unset word
+    fi
+  done
+  output=$(with_draft env -- "${words[@]}" 2>&1) && [[ ${output##*$'\n'} == /* ]] &&
+    is_within "$(realpath -m -- "${output##*$'\n'}")" "$mount_point" ||
+    refuse "with the new settings, DataDirectoryCommand prints '$output' instead of $shared" \
+      "Correct that property of the service. Show the resources with: holdfast resource list"
+}
+
+# Tries the new settings on a copy of the configuration. Argument: the DataDirectoryCommand.
+check_next_start() {
+  local text original=$configured
+  text=$(new_settings)
+  local draft=$scratch/config configured listen port
+  cp -aT -- "$config_dir/" "$draft"
+  rm -f -- "$draft/${config_file##*/}"
+  (umask 022 && printf '%s\n' "$text" >"$draft/${config_file##*/}")
+  read_settings
+  check_draft
+  [[ -z $1 ]] || check_data_directory_command "$1"
 }
 
 check_stopped() {
@@ -192,13 +362,22 @@ check_standby() {
 
 step_detect() { if supports_unit; then report supported yes; fi; }
 
-# Changes nothing.
+# Changes nothing. Arguments: as for check_source, and the DataDirectoryCommand.
 step_check() {
+  check_loaded
   read_settings
   check_unit
-  [[ $role == running ]] || check_dependents
+  if [[ $role != running ]]; then
+    check_dependents
+    # shellcheck disable=SC2046  # names of units have no spaces
+    check_not_at_boot $(boot_links)
+  fi
   check_mount_point
+  check_sandbox
+  check_apparmor
   check_settings
+  check_next_start "${2-}"
+  if [[ $role == source ]] && is_active; then check_server; fi
   [[ $role != source ]] || check_source "$1"
   [[ $role != standby ]] || check_standby
   [[ $role != running || $configured == "$shared" ]] ||
@@ -228,6 +407,7 @@ step_stop() {
   leave_boot
   systemctl disable --quiet -- "$unit"  # This also reloads systemd.
   sync -f /etc
+  check_not_at_boot  # A link that has just been removed can have hidden a dependency.
   systemctl stop -- "$unit"
   check_stopped
   [[ $role != standby ]] || check_standby
@@ -254,9 +434,12 @@ step_copy() {
 }
 
 step_configure() {
+  local text
   read_settings
   [[ $role != standby ]] || check_standby
-  configure
+  text=$(new_settings)
+  replace_file "$config_file" "$text"
+  admit_clients
   # The service can no longer start on its old data, but it may have started since the copy.
   [[ $role == running ]] || check_stopped
   read_settings
@@ -286,12 +469,13 @@ step_check_undo() {
   local original='' state='The service stays stopped there, as before the copy'
   [[ ! -e $saved/was-active ]] || state='Start the service there'
   [[ ! -L $saved/original ]] || original=$(readlink "$saved/original")
-  read_settings
   if [[ -e $saved/was-source && -n $original ]]; then
     [[ -d $original ]] || refuse "the original data directory $original no longer exists" "Restore that directory first"
     configured=$original check_data
-  elif [[ $role == running || ($role == source && $configured == "$shared") ]]; then
-    refuse "this node does not have the original data" "Run the command on the node from which the data was copied"
+  elif [[ $role != standby ]]; then
+    read_settings
+    [[ $role == source && $configured != "$shared" ]] ||
+      refuse "this node does not have the original data" "Run the command on the node from which the data was copied"
   fi
   [[ -z $original ]] || report plan "Return $unit on $node to $original and to its saved configuration. $state."
 }
@@ -326,6 +510,10 @@ if [[ $step != detect ]]; then
   umask 077
   exec 9>"$lock"
   flock -w 30 9 || refuse "a step of another command is still running" "Wait for that step. Show its processes with: fuser -v $lock"
+  rm -rf -- "$scratch"
+  mkdir -- "$scratch"
+  trap 'rm -rf -- "$scratch"' EXIT
+  find_service
 fi
 "step_$step" "$@"
 report finished "$step"

@@ -77,7 +77,7 @@ Result<Service> find_service(const api::Status& status, const std::string& group
   service.group = group;
   service.resource = unit.name();
   service.unit = property_of(unit, core::systemd_unit::Unit);
-  service.checks_data_directory = !property_of(unit, core::systemd_unit::DataDirectoryCommand).empty();
+  service.data_directory_command = property_of(unit, core::systemd_unit::DataDirectoryCommand);
   service.is_online = unit.state_text() == "Online";
   service.mount_point =
       property_of(*by_type[core::filesystem::type_name].front(), core::filesystem::MountPoint);
@@ -352,7 +352,7 @@ class DataMove {
       if (Status done = configure_standby(service_.nodes[i], own["config"]); !done)
         standby_result_ = std::move(done);
     // DataDirectoryCommand keeps an unconfigured standby from starting on its old data.
-    if (!standby_result_ && !service_.checks_data_directory) return fail(standby_result_.error());
+    if (!standby_result_ && service_.data_directory_command.empty()) return fail(standby_result_.error());
     if (standby_result_)
       say(fmt::format("Configured {}. Each node keeps its previous files in {}", join(service_.nodes),
                       own["saved"]));

@@ -86,7 +86,7 @@ Result<StepReport> Steps::run(const std::string& node, const std::string& step,
   std::vector<std::string> words{"env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec", "LC_ALL=C"};
   words.insert(words.end(), {"bash", "--norc", "-c", script_, "steps", step, service_.unit, service_.group,
                              node, is_local ? local_role : "standby", service_.mount_point, service_.address,
-                             clients_, argument});
+                             clients_, argument, service_.data_directory_command});
   const auto result = context_.environment.run(is_local ? words : remote_.command(node, words),
                                                step == "copy" ? copy_timeout : step_timeout);
   return report_of(result, node, step);

@@ -17,8 +17,8 @@ struct Service {
   std::string resource, address_resource;  // They run the unit and the address.
   std::vector<std::string> nodes;          // The possible owners, with this node first.
   uint64_t disk_bytes = 0;                 // 0 if unknown.
+  std::string data_directory_command;
   bool is_online = false;
-  bool checks_data_directory = false;
 };
 
 // The values that a step has reported, by name.
