@@ -236,7 +236,7 @@ def test_a_standby_and_the_way_back(site, kind):
     second.write(own, f"{header}max_connections = 50\n")
     files = f"find {kind.config_directory} -type f -exec sha256sum {{}} + | sort"
     before = site.each(files)
-    assert f"holdfast group drill {database.group}" in assert_moves(database)
+    assert f"holdfast group copy-config {database.group}" in assert_moves(database)
     first.sh(prepare(database))
     first.sh(f"holdfast group move {database.group} n2")
     assert database.rows() == {1}

@@ -198,7 +198,7 @@ def test_mariadb_and_the_way_back(nodes):
     assert run(second, f"{client} 'SELECT sum(n) FROM shop.test'") == "1"
     first.wait("the status names the unconfigured standby", "holdfast status | grep 'WARNING for maria.*outside the file systems'", 300, 10)
     output = run(first, f"{PREPARE} maria --move-data")
-    assert f"Connected from {second.name} to {MARIA_ADDRESS}" in output and "group drill maria" in output
+    assert f"Connected from {second.name} to {MARIA_ADDRESS}" in output and "group copy-config maria" in output
     run(second, f"{client} 'INSERT INTO shop.test VALUES (2)'")
     run(first, f"holdfast --wait 600 group move maria {second.name}")
     assert run(first, f"{client} 'SELECT sum(n), @@bind_address FROM shop.test'").split() == ["3", f"127.0.0.1,{MARIA_ADDRESS}"]

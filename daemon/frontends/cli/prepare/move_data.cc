@@ -331,8 +331,8 @@ class DataMove {
     HOLDFAST_TRY(auto values, steps_.run(node, "configure"));
     if (values["config"] == local_checksum) return {};
     warn(fmt::format(
-        "The configuration files of {} and {} differ, so clients may fail after a failover. List the files "
-        "with: holdfast group drill {}",
+        "The configuration files of {} and {} differ, so clients may fail after a failover. Compare and "
+        "copy the files with: holdfast group copy-config {}",
         local(), node, shell_word(service_.group)));
     return {};
   }
