@@ -71,5 +71,5 @@ def test_other_failures_still_move_the_group(site):
     database, (owner, standby) = PostgreSQL(site).protect(megabytes=1024), site.nodes
     leave_free(database, 80)
     wait_for("the status warns", lambda: space_warnings(site) == ["disk-space-low"], 30, 0.5)
-    owner.sh(f"echo nonsense >>{database.config_directory}/postgresql.conf; kill -KILL $(systemctl show -P MainPID {database.unit})")
+    owner.sh(f"echo nonsense >>{database.config_directory}/postgresql.conf; systemctl kill --signal=KILL --kill-whom=main {database.unit}")
     wait_for("the standby serves", lambda: database.owner() is standby and database.is_served(), 90, 0.5)

@@ -133,7 +133,7 @@ def test_the_group_starts_in_place_if_each_node_is_updating(site, kind):
     wait_for("the status names the update", lambda: "has not finished" in database.health()["cause"], 60, 0.5)
     runs.append(begin_update(updates, database, owner, "unpack"))
     database.await_served()
-    assert updates.running(owner, database) and number not in updates.running(owner, database)
+    assert database.owner() is owner and updates.is_held(owner, package_of(database), "unpack")
     for node, apt in zip((standby, owner), runs):
         updates.release(node, package_of(database), "unpack")
         finish(apt)
@@ -149,7 +149,8 @@ def test_a_takeover_and_a_crash_do_not_wait_for_an_update(site, kind):
     apt = begin_update(updates, database, standby, "unpack")
     owner.power_cut()
     database.await_served(60)
-    standby.sh(f"kill -KILL $(systemctl show -P MainPID {database.unit})")
+    wait_for("the start is complete", lambda: resource_of(database)["state_text"] == "Online", 30, 0.3)
+    standby.sh(f"systemctl kill --signal=KILL --kill-whom=main {database.unit}")
     wait_for("the crash is counted", lambda: resource_of(database)["restarts"] == 1, 30, 0.3)
     database.await_served(60)
     updates.release(standby, package_of(database), "unpack")

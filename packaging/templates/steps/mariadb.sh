@@ -97,7 +97,9 @@ check_settings() {
 
 new_settings() {
   if [[ -e $config_file ]]; then printf '%s\n' "$(<"$config_file")"; else echo '[mysqld]'; fi
-  [[ $configured == "$shared" ]] || echo "datadir = $shared"
+  [[ $configured == "$shared" ]] || printf '%s\n' "datadir = $shared" \
+    '# Each package update runs mariadb-install-db. It must not create databases below the mount point of a standby.' \
+    '[mariadb-install-db]' 'datadir = /var/lib/mysql' '[mysqld]'
   listens_on_address || echo "bind-address = $listen,$address"
 }
 
