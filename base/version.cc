@@ -11,7 +11,7 @@
 
 namespace holdfast {
 
-constexpr uint32_t version = 5 + HOLDFAST_VERSION_OFFSET;
+constexpr uint32_t version = 6 + HOLDFAST_VERSION_OFFSET;
 // The oldest version does not follow the newest: nodes of every release can join for an upgrade. Only the
 // simulated releases drop old versions, so that the tests can reach the refusal.
 constexpr uint32_t oldest_version = HOLDFAST_VERSION_OFFSET == 0 ? 2 : version - 1;
