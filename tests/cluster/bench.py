@@ -7,7 +7,7 @@ and fails loudly; the exit status is the number of sections that failed. Run it 
 
 A limit on speed is a ratio to a baseline of the same run: starting a process, a write to a LUN, or the bare loop of `floor`. The waits that
 the cluster's settings require are subtracted first. Only safety bounds and the limit on memory are absolute.
-`idle100` and `updates` may cost as much as in 0.3.0. With HOLDFAST_RELEASED they measure that release too, and otherwise use its published results.
+`idle100` and `updates` may cost as much as in the latest release. With HOLDFAST_RELEASED they measure that release too, and otherwise use fixed limits.
 """
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from bench_groups import TAKEOVER_MS, drain, floor, groups, groups500, idle100, 
 from bench_scale import scale  # noqa: E402
 from figures import EQUAL_TIME_RATIO, FIGURES, Limit, idle_cost, load, must, report, spread  # noqa: E402
 from hfcluster import Cluster, Failure, Node, Prober, boot_now, run, wait_for  # noqa: E402
-from releases import compared_builds  # noqa: E402
+from releases import LATEST, compared_builds  # noqa: E402
 from scenario import PORT, make_group, never_twice, online_on  # noqa: E402
 from user_systemd import cluster_with_systemd, kill_unit  # noqa: E402
 from witnesses import WitnessCluster, set_witnesses  # noqa: E402
@@ -357,7 +357,7 @@ def updates(seconds: int) -> None:
     with compared_builds() as builds, contextlib.ExitStack() as stack:
         clusters = [stack.enter_context(Cluster(3, start=False, builds=each)) for each in builds]
         for c in clusters:
-            # 0.3.0 saves a round trip with immediate data, which is unsafe. The same kind of write gives both builds the same baseline.
+            # The baseline's write must not save a round trip with immediate data, which Holdfast avoids as unsafe.
             c.target.adm("--op", "update", "--mode", "target", "--tid", "1", "--name", "ImmediateData", "--value", "No")
             c.form()
             c.nodes[0].cli("cluster", "set", "ClusterLogLevel=3")  # as stock; these nodes write down every value otherwise
@@ -369,7 +369,7 @@ def updates(seconds: int) -> None:
     ratio, per_write = one["p50_us"] / write["p50_us"], many["per_second"] * write["p50_us"] / 1e6
     ratio_max = 3.1  # the published result of 0.3.0
     if released:
-        report("updates-0.3.0", per_s_32_clients=released_many[0]["per_second"], **released[0])
+        report(f"updates-{LATEST}", per_s_32_clients=released_many[0]["per_second"], **released[0])
         ratio_max = released[0]["p50_us"] / write["p50_us"] * EQUAL_TIME_RATIO
     report("updates", per_s_32_clients=many["per_second"], p50_us_32=many["p50_us"], p99_us_32=many["p99_us"],
            p50_us_1=one["p50_us"], p99_us_1=one["p99_us"], lun_p50_us=write["p50_us"], lun_p99_us=write["p99_us"],

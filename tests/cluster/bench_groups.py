@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from figures import EQUAL_TIME_RATIO, Limit, cpu_time, idle_cost, must, report, spread
 from hfcluster import BUILD, Cluster, boot_now, run, wait_for
-from releases import compared_builds
+from releases import LATEST, compared_builds
 from scenario import PORT
 
 TAKEOVER_MS = 1301 + 45  # takeover_wait and address_probe_time of docs/reference/TIMING.md
@@ -186,7 +186,7 @@ def floor_cost(seconds: int, addresses: int, *how: str) -> dict:
 
 
 def report_idle(section: str, cost: dict, addresses: int, released: dict | None = None, *, ratio_max: float, rss_mib_max: float) -> None:
-    """Measures the floor, so no cluster may be running. `released` is the cost of 0.3.0, which then replaces the limits."""
+    """Measures the floor, so no cluster may be running. `released` is the cost of the latest release, which then replaces the limits."""
     baseline = floor_cost(cost["seconds"], addresses)["owner_cpu_percent"]
     ratio = cost["worst_cpu_percent"] / baseline
     report(section, **cost, floor_cpu_percent=baseline, floor_ratio=round(ratio, 2))
@@ -194,7 +194,7 @@ def report_idle(section: str, cost: dict, addresses: int, released: dict | None 
         # The node that happens to send its heartbeats first wakes more often, so only the totals are comparable.
         ratio, ratio_max = cost["total_cpu_percent"] / released["total_cpu_percent"], EQUAL_TIME_RATIO
         rss_mib_max = released["worst_rss_mib"]
-        report(f"{section}-0.3.0", **released)
+        report(f"{section}-{LATEST}", **released)
     report(section, ratio=round(ratio, 2), ratio_max=ratio_max, rss_mib_max=rss_mib_max, held=ratio <= ratio_max and cost["worst_rss_mib"] <= rss_mib_max)
 
 

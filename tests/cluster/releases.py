@@ -9,6 +9,9 @@ from collections.abc import Iterator
 
 from hfcluster import BUILD, run
 
+#: The benchmarks compare their costs with this release.
+LATEST = "0.4.0"
+
 
 def find_package(version: str) -> pathlib.Path | None:
     """Returns None if HOLDFAST_RELEASED is not set, or names the package of another version."""
@@ -26,7 +29,7 @@ def unpack_as_build(package: pathlib.Path, directory: pathlib.Path) -> pathlib.P
     run("dpkg-deb", "-x", package, directory / "package")
     usr, build = directory / "package/usr", directory / "build"
     (build / "bin").mkdir(parents=True)
-    for program in (usr / "bin/holdfast", usr / "sbin/holdfastd", usr / "lib/holdfast/holdfast-monitor"):
+    for program in (usr / "bin/holdfast", usr / "sbin/holdfastd", usr / "lib/holdfast/holdfast-monitor", *usr.glob("libexec/holdfast/holdfast-witness")):
         (build / "bin" / program.name).symlink_to(program)
     (build / "lib").symlink_to(usr / "lib")
     return build
@@ -34,9 +37,9 @@ def unpack_as_build(package: pathlib.Path, directory: pathlib.Path) -> pathlib.P
 
 @contextlib.contextmanager
 def compared_builds() -> Iterator[list[dict[int, pathlib.Path]]]:
-    """Yields the `builds` of three nodes for this build, and then for 0.3.0 if its package is available."""
+    """Yields the `builds` of three nodes for this build, and then for the latest release if its package is available."""
     with tempfile.TemporaryDirectory() as directory:
         builds = [BUILD]
-        if package := find_package("0.3.0"):
+        if package := find_package(LATEST):
             builds.append(unpack_as_build(package, pathlib.Path(directory)))
         yield [dict.fromkeys((1, 2, 3), build) for build in builds]

@@ -144,7 +144,7 @@ def test_a_refused_alert_of_the_drill_is_retried():
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0", "0.4.0"])
 def test_the_recipients_and_alerts_of_a_released_sender_are_continued(programs, tmp_path, release):
     """Alerts were introduced in 0.2.0."""
     package = find_package(release)

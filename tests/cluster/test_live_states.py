@@ -7,7 +7,7 @@ import signal
 import pytest
 from alerting import Program, start_sender, warning_codes
 from hfcluster import BUILD, Cluster, Node, run, wait_for
-from test_released import released  # noqa: F401 - a fixture
+from test_released import BEFORE_0_4_0, SINCE_0_4_0, released  # noqa: F401 - a fixture
 
 
 def shown(node: Node) -> tuple[str, str, str]:
@@ -55,6 +55,7 @@ def test_a_failure_during_an_outage_of_the_array_is_shown_on_all_nodes(quorum_mo
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("released", BEFORE_0_4_0, indirect=True)
 def test_the_states_on_a_released_node_are_unknown(released):  # noqa: F811
     with Cluster(2, builds={1: released, 2: released}) as c:
         n1, n2 = c.nodes
@@ -67,3 +68,17 @@ def test_the_states_on_a_released_node_are_unknown(released):  # noqa: F811
         assert 'holdfast_group_state{group="app",state="Unknown"} 1' in metrics(n2)
         c.target.thaw()
         wait_for("the state is known", lambda: shown(n2) == ("Online",) * 3, 60)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("released", SINCE_0_4_0, indirect=True)
+def test_a_released_node_reports_a_failure_during_an_outage_of_the_array(released):  # noqa: F811
+    with Cluster(2, builds={1: released, 2: released}) as c:
+        n1, n2 = c.nodes
+        n1.start_app("RestartAction=0", "PossibleOwners=n1")
+        c.upgrade(n2, BUILD)
+        c.target.freeze()
+        kill_app(n1)
+        wait_for("the failure is shown", lambda: shown(n2)[1] == "Failed", 60)
+        assert "states-unknown" not in warning_codes(n2)
+        c.target.thaw()

@@ -14,14 +14,16 @@ from hfcluster import BUILD, Cluster, run, wait_for
 from releases import find_package, unpack_as_build
 from restoring import await_capture, start_group
 from scenario import make_group, never_twice, online_on
-from witnesses import WitnessCluster, set_witnesses
+from witnesses import WitnessCluster, set_witnesses, wait_until_current
 
 STORED = sorted((pathlib.Path(__file__).parent / "released").glob("state-*.tar.xz"))
+RELEASES = [path.name.removeprefix("state-").removesuffix(".tar.xz") for path in STORED]
+BEFORE_0_4_0, SINCE_0_4_0 = RELEASES[:RELEASES.index("0.4.0")], RELEASES[RELEASES.index("0.4.0"):]
 
 
-@pytest.fixture(params=STORED, ids=lambda p: p.name.removesuffix(".tar.xz"))
+@pytest.fixture(params=RELEASES)
 def stored(request, tmp_path):
-    run("tar", "-C", str(tmp_path), "-xJf", str(request.param))
+    run("tar", "-C", str(tmp_path), "-xJf", str(STORED[RELEASES.index(request.param)]))
     return tmp_path
 
 
@@ -38,7 +40,7 @@ def start_stored(c: Cluster, stored: pathlib.Path) -> None:
 
 def test_a_stored_cluster_opens_whole(stored):
     expected = json.loads((stored / "expected.json").read_text())
-    with Cluster(2, start=False) as c:
+    with WitnessCluster(2, quorum="lun", start=False) if (stored / "n1/state-witness").exists() else Cluster(2, start=False) as c:
         start_stored(c, stored)
         n1, n2 = c.nodes
         for node in c.nodes:
@@ -60,6 +62,7 @@ def test_a_stored_cluster_opens_whole(stored):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("stored", BEFORE_0_4_0, indirect=True)
 def test_a_stored_cluster_gains_witnesses(stored):
     with WitnessCluster(2, quorum="lun", start=False) as c:
         start_stored(c, stored)
@@ -85,7 +88,25 @@ def test_a_stored_cluster_gains_witnesses(stored):
         assert n2.json("checkpoint", "list") == json.loads((stored / "expected.json").read_text())["checkpoints"]
 
 
-@pytest.fixture(params=[path.name.removeprefix("state-").removesuffix(".tar.xz") for path in STORED])
+@pytest.mark.long
+@pytest.mark.parametrize("stored", SINCE_0_4_0, indirect=True)
+def test_stored_file_witnesses_form_the_cluster_without_the_lun(stored):
+    with WitnessCluster(2, quorum="lun", start=False) as c:
+        c.target.stop()
+        for node in c.nodes:
+            shutil.copytree(stored / node.name, node.folder, dirs_exist_ok=True)
+            shutil.rmtree(node.folder / "state/checkpoint-records")
+            (node.folder / "state/replica.db").unlink()  # Only the witnesses have the database now.
+            node.localise()
+            node.start()
+        c.wait_members(c.nodes, 90)
+        n1, n2 = c.nodes
+        wait_for("the database is read", lambda: n2.json("cluster", "export") == json.loads((stored / "export.json").read_text()), 30)
+        assert n2.json("checkpoint", "list") == json.loads((stored / "expected.json").read_text())["checkpoints"]
+        n1.cli("cluster", "upgrade")
+
+
+@pytest.fixture(params=RELEASES)
 def released(request, tmp_path) -> pathlib.Path:
     """Programs of a release, laid out as a build."""
     package = find_package(request.param)
@@ -104,6 +125,7 @@ def test_this_cli_reads_the_past_events_of_a_release(released):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("released", BEFORE_0_4_0, indirect=True)
 def test_a_release_refuses_a_quorum_with_witnesses(released):
     with WitnessCluster(2, quorum="lun", builds={1: released, 2: released}) as c:
         n1 = c.nodes[0]
@@ -122,6 +144,36 @@ def test_a_release_refuses_a_quorum_with_witnesses(released):
         wait_for("the release refuses the LUN", lambda: "superblock" in n1.status()["phase_reason"], 30)
         n1.stop()
         assert c.target.image.read_bytes() == before
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("released", SINCE_0_4_0, indirect=True)
+def test_nodes_and_witnesses_of_two_releases_work_together(released):
+    with WitnessCluster(3, builds={1: released, 2: released, 3: released}) as c:
+        n1, n2, n3 = c.nodes
+        devices = [node.witness.device for node in c.nodes]
+        set_witnesses(n1, *devices)
+        address = make_group(c, "web", 100)
+
+        def lose(node, survivor) -> None:
+            """The majority that remains needs both other witnesses."""
+            online_on(c, "web", survivor)
+            survivor.cli("group", "move", "web", node.name)
+            node.power_loss()
+            wait_for("the group fails over", lambda: c.group_online("web", survivor) not in (None, "", node.name), 60)
+            never_twice(c, address)
+            node.power_on()
+            c.wait_members(c.nodes, 60)
+            wait_until_current(survivor, *devices)
+
+        # Each step replaces one more holdfastd or witness. The last step goes back to the release.
+        for node, build, lost in (n1, BUILD, n3), (n2, BUILD, n1), (n3, BUILD, n2), (n1, released, n3):
+            c.upgrade(node, build)
+            wait_until_current(node, *devices)
+            node.witness.kill()
+            node.witness.start()
+            wait_until_current(node, *devices)
+            lose(lost, node)
 
 
 def test_nodes_of_a_release_are_upgraded_one_by_one(released):

@@ -24,15 +24,20 @@ class Witness:
         self.directory = host.folder / "state-witness"
         self.process: subprocess.Popen | None = None
 
+    @property
+    def build(self) -> pathlib.Path:
+        """The build of the host, unless that release has no witness."""
+        return self.host.build if (self.host.build / "bin/holdfast-witness").exists() else BUILD
+
     def cli(self, *argv: str, check: bool = True) -> subprocess.CompletedProcess:
-        return self.host.exec(str(BUILD / "bin/holdfast"), "witness", *argv, "--dir", str(self.directory), check=check)
+        return self.host.exec(str(self.build / "bin/holdfast"), "witness", *argv, "--dir", str(self.directory), check=check)
 
     def start(self) -> None:
         """Does nothing if the witness runs."""
         if self.process and self.process.poll() is None:
             return
         with open(self.host.log, "a") as log:
-            self.process = subprocess.Popen([*self.host.inside, str(BUILD / "bin/holdfast-witness"), "--dir", str(self.directory)],
+            self.process = subprocess.Popen([*self.host.inside, str(self.build / "bin/holdfast-witness"), "--dir", str(self.directory)],
                                             stdout=log, stderr=log, start_new_session=True)
         wait_for(f"the witness on {self.host.name} answers", lambda: self.cli("list", check=False).returncode == 0)
 

@@ -24,7 +24,7 @@ MOVE_OUTAGE_MAX = 20
 GAP_MAX = 4
 
 
-@pytest.fixture(scope="module", params=["0.1.0", "0.2.0", "0.3.0"])
+@pytest.fixture(scope="module", params=["0.1.0", "0.2.0", "0.3.0", "0.4.0"])
 def released(request) -> Path:
     if not os.environ.get("HOLDFAST_RELEASED"):
         pytest.skip("HOLDFAST_RELEASED is not set")
@@ -68,7 +68,9 @@ def install_upgrade(cluster, node, package: Path) -> None:
     node.check(STEPS[1], timeout=60)
     assert {listed["state_text"] for listed in cluster.status(node)["nodes"]} == {"Up"}
     node.put(f"/root/{package.name}", package)
-    Reader(cluster.lab).apt(node, re.sub(r"[^/ ]+\.deb", package.name, STEPS[2]))
+    # Until the next release gets its number, the new package has the version of the latest release.
+    is_same_version = node.check("dpkg-query -W -f '${Version}' holdfast").strip() == config.tool("dpkg-deb", "-f", package, "Version").strip()
+    Reader(cluster.lab).apt(node, re.sub(r"[^/ ]+\.deb", package.name, STEPS[2]) + " --reinstall" * is_same_version)
     put_module(node, package)
     # The new module may have new dependencies. Loading them is much cheaper than another depmod.
     node.check(f"rm /root/{package.name} && modprobe -a $(modinfo -F depends holdfast | tr , ' ')", timeout=60)
@@ -76,7 +78,7 @@ def install_upgrade(cluster, node, package: Path) -> None:
 
 
 def activate_upgrade(cluster, node, package: Path) -> None:
-    """Follows steps 4 to 8. Steps 7 and 9 do not apply, because these releases have no file witnesses."""
+    """Follows steps 4 to 8. Steps 7 and 9 do not apply, because this cluster has no file witnesses."""
     version = config.tool("dpkg-deb", "-f", package, "Version").strip()
     for number in (4, 5, 6):
         node.check(STEPS[number], timeout=180)
