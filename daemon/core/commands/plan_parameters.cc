@@ -4,6 +4,7 @@
 #include "core/commands/planner.h"
 #include "model/properties/address_notation.h"
 #include "model/properties/fields.h"
+#include "model/schema/source_agents.h"
 
 namespace holdfast::core {
 namespace {
@@ -58,6 +59,11 @@ Result<std::vector<api::Property>> Planner::normalized_properties(const std::str
 // Checks the parameters as they will be after the command.
 Status Planner::check_parameters(const std::string& type) {
   const Tree::Key parameters = edited(parameters_path(object_));
+  // For a whole configuration, new_unsafe_settings() reports the pair.
+  if (!context_.whole_configuration &&
+      (given(ip_address::Address) || given(ocf_agent::Agent) || given(ocf_agent::Parameters)))
+    if (const auto lost = lost_routes(tree_, object_, type, parameters))
+      RETURN_IF_ERROR(refuse_new(lost->problem, lost->hint));
   if (type == ocf_agent::type_name && (given(ocf_agent::Agent) || given(ocf_agent::Parameters))) {
     const auto need = pacemaker_need(parameters.get(ocf_agent::Agent), parameters.get(ocf_agent::Parameters));
     return need ? refuse_new(need->problem, need->hint) : Status();

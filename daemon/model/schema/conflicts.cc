@@ -6,6 +6,7 @@
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"
 #include "model/schema/relation_rules.h"
+#include "model/schema/source_agents.h"
 #include "model/state/storage_stack.h"
 
 namespace holdfast::core {
@@ -76,6 +77,7 @@ std::string unfenced_mount_warning(const std::string& resource) {
 std::vector<std::string> unsafe_settings(const Tree& tree) {
   std::vector<std::string> warnings = owner_conflicts(tree);
   add_shared_paths(tree, &warnings);
+  for (auto& warning : lost_routes_warnings(tree)) warnings.push_back(std::move(warning));
   auto claimed = failover::former_claims(tree);
   const bool shared = node_ids(tree).size() > 1;
   for (const auto& name : tree.children("resources")) {

@@ -2,6 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "core/commands/tests/test_cluster.h"
+#include "model/schema/conflicts.h"
+#include "model/schema/source_agents.h"
 
 namespace holdfast::core {
 namespace {
@@ -87,6 +89,57 @@ TEST(NewRefusals, OnlyWarnInAWholeConfiguration) {
   const Asked standalone =
       new_resource("ocf-agent", {{"Agent", "heartbeat:pgsql"}, {"Parameters", "rep_mode=none"}});
   EXPECT_TRUE(plan_command(tree, standalone.command, context()));
+}
+
+Asked source_agent(const std::string& address) {
+  return new_resource("ocf-agent",
+                      {{"Agent", "ocf:heartbeat:IPsrcaddr"}, {"Parameters", "ipaddress=" + address}});
+}
+
+void expect_lost_routes(Tree tree, const Asked& asked) {
+  const Status result = run(tree, asked);
+  ASSERT_FALSE(result);
+  EXPECT_NE(result.error().hint.find("SourceAddress=1"), std::string::npos) << result.error().text();
+}
+
+TEST(SourceAgent, IsRefusedForAVirtualIpInEitherOrder) {
+  Tree tree = small_cluster();
+  expect_lost_routes(tree, source_agent("192.0.2.9"));
+  ASSERT_TRUE(run(tree, source_agent("10.0.0.5")));
+  EXPECT_TRUE(lost_routes_warnings(tree).empty());
+  expect_lost_routes(tree, Asked(api::Command::RESOURCE_SET, "r").with("Parameters", "ipaddress=192.0.2.9"));
+  expect_lost_routes(tree, Asked(api::Command::RESOURCE_SET, "ip").with("Address", "10.0.0.5/24"));
+  expect_lost_routes(tree, Asked(api::Command::RESOURCE_CREATE, "new")
+                               .with("Group", "db")
+                               .with("Type", "ip-address")
+                               .with("Address", "10.0.0.5"));
+}
+
+TEST(SourceAgent, IsRefusedForTheAgentIPaddr2) {
+  const Asked address = Asked(api::Command::RESOURCE_CREATE, "old")
+                            .with("Group", "db")
+                            .with("Type", "ocf-agent")
+                            .with("Agent", "heartbeat:IPaddr2")
+                            .with("Parameters", "ip=10.0.0.5");
+  for (const auto& [first, second] :
+       {std::pair(address, source_agent("10.0.0.5")), std::pair(source_agent("10.0.0.5"), address)}) {
+    Tree tree = small_cluster();
+    ASSERT_TRUE(run(tree, first));
+    expect_lost_routes(tree, second);
+  }
+}
+
+TEST(SourceAgent, AStoredPairGetsAWarningAndCanBeRepaired) {
+  Tree tree = small_cluster();
+  CommandContext restore = context();
+  restore.whole_configuration = true;
+  const Tree before = tree;
+  apply(tree, plan_command(tree, source_agent("192.0.2.9").command, restore).value().transaction);
+  EXPECT_NE(new_unsafe_settings(before, tree).find("holdfast resource set ip SourceAddress=1"),
+            std::string::npos);
+  EXPECT_TRUE(run(tree, Asked(api::Command::RESOURCE_SET, "ip").with("SourceAddress", "1")));
+  EXPECT_TRUE(run(tree, Asked(api::Command::RESOURCE_SET, "r").with("Parameters", "ipaddress=10.0.0.5")));
+  EXPECT_EQ(new_unsafe_settings(before, tree), "");
 }
 
 }  // namespace
