@@ -339,6 +339,59 @@ void report_jobs_that_are_resources(Translation& t) {
       timer.entry->lose("The timer cannot start while its job is a resource. Remove one of the two.");
 }
 
+// Holdfast can remove a virtual IP before IPsrcaddr has stopped, and the kernel then deletes the node's own
+// routes. The agent stays only for an address that the cluster does not manage.
+void replace_source_agent(Resource& agent, Resource& address) {
+  if (address.settings.type() != core::ip_address::type_name)
+    return agent.refuse(
+        "Without the type ip-address for its address, the agent can delete the routes of a node.");
+  agent.fate = Fate::unneeded;
+  if (agent.is_disabled && !address.is_disabled)
+    return agent.entry->lose(fmt::format(
+        "The resource is disabled. Instead of enabling it, set SourceAddress=1 on {}.", address.name));
+  address.settings.set_number(core::ip_address::SourceAddress, 1);
+  agent.entry->take(fmt::format("Becomes SourceAddress=1 of {}.", address.name));
+  agent.entry->differ(
+      "Holdfast adds a copy of every IPv4 route of the interface for as long as the address is online, and "
+      "leaves the node's own routes unchanged.");
+  if (!is_in(parameter(agent, {"destination"}), Names{"", "0.0.0.0/0"}))
+    agent.entry->lose("SourceAddress is not limited to one destination.");
+  if (!is_in(parameter(agent, {"table"}), Names{"", "main", "254"}))
+    agent.entry->lose("SourceAddress applies only to the main routing table.");
+  report_other_parameters(agent, {"ipaddress", "cidr_netmask", "destination", "table"},
+                          {"proto", "metric", "pref"});
+}
+
+bool is_source_agent(const Resource& resource) {
+  return resource.standard == "ocf" && resource.provider == "heartbeat" && resource.agent == "IPsrcaddr";
+}
+
+// Runs after all addresses are translated, because the CIB may list the agent first.
+void translate_source_agents(Translation& t) {
+  std::map<core::objects::IpBytes, Resource*> addresses;
+  for (Resource& resource : t.resources)
+    if (resource.is_imported() && is_in(resource.agent, Names{"IPaddr", "IPaddr2", "IPv6addr"}))
+      if (const auto ip = core::objects::parse_ip(parameter(resource, {"ip", "ipv6addr"})))
+        addresses.emplace(*ip, &resource);
+  for (Resource& resource : t.resources) {
+    if (!resource.is_imported() || !is_source_agent(resource)) continue;
+    const auto ip = core::objects::parse_ip(parameter(resource, {"ipaddress"}));
+    if (const auto address = ip ? addresses.find(*ip) : addresses.end(); address != addresses.end())
+      replace_source_agent(resource, *address->second);
+    else
+      keep_agent(resource);
+  }
+  // The stop of Route deletes the first matching route, which is the copy that SourceAddress has added.
+  if (std::ranges::none_of(
+          addresses, [](const auto& a) { return a.second->settings.has(core::ip_address::SourceAddress); }))
+    return;
+  for (Resource& route : t.resources)
+    if (route.is_imported() && route.agent == "Route" && parameter(route, {"source", "table"}).empty())
+      route.entry->differ(
+          "On an interface with SourceAddress, the route stays after a stop. In that case, add the virtual "
+          "IP as the parameter source.");
+}
+
 }  // namespace
 
 void translate_agents(Translation& t) {
@@ -349,7 +402,7 @@ void translate_agents(Translation& t) {
   std::set<core::objects::IpBytes> addresses;
   for (Resource& resource : t.resources) {
     if (is_in(resource.agent, Names{"drbd", "drbddisk", "drbd-attr"})) resource.refuse(no_drbd);
-    if (!resource.is_imported()) continue;
+    if (!resource.is_imported() || is_source_agent(resource)) continue;
     if (resource.agent == "SAPInstance" && is_set(resource, "IS_ERS")) remove_is_ers(resource, follows_ers);
     if (resource.standard == "ocf")
       translate_ocf(t, resource, has_cluster_storage);
@@ -369,6 +422,7 @@ void translate_agents(Translation& t) {
              !addresses.insert(*core::objects::parse_ip(parameter(resource, {"ip", "ipv6addr"}))).second)
       resource.refuse("Another resource has the same address.");
   }
+  translate_source_agents(t);
 }
 
 }  // namespace holdfast::pacemaker

@@ -33,6 +33,51 @@ TEST(Resources, TimeoutsComeFromTheOperationThenTheDefaultsThenPacemaker) {
   EXPECT_THAT(Imported(cib(primitive("a", "Dummy", "", ""))).item("a"), HasSubstr("never checked"));
 }
 
+Imported with_source_agent(const std::string& parameters, const std::string& address = "",
+                           const std::string& more = "") {
+  return Imported(cib(wrap("group", "g",
+                           primitive("vip", "IPaddr2", "ip=192.0.2.80" + address) +
+                               primitive("source", "IPsrcaddr", parameters, more) + dummies("app"))));
+}
+
+TEST(Resources, IPsrcaddrBecomesSourceAddress) {
+  const Imported result = with_source_agent("ipaddress=192.0.2.80 cidr_netmask=24");
+  EXPECT_FALSE(result.configuration.resources.contains("source"));
+  EXPECT_EQ(result.resource("vip", "SourceAddress"), "1");
+  EXPECT_EQ(result.resource("app", "Dependencies"), "vip");
+  EXPECT_EQ(result.outcome("source"), "changed");
+  EXPECT_THAT(result.unaccepted, IsEmpty());
+  const Imported agent_first(cib(primitive("source", "IPsrcaddr", "ipaddress=192.0.2.80") +
+                                 primitive("vip", "IPaddr2", "ip=192.0.2.80")));
+  EXPECT_EQ(agent_first.resource("vip", "SourceAddress"), "1");
+}
+
+TEST(Resources, IPsrcaddrReportsItsLosses) {
+  for (const std::string parameter : {"destination=10.0.0.0/8", "table=7"})
+    EXPECT_EQ(with_source_agent("ipaddress=192.0.2.80 " + parameter).outcome("source"), "changed lossy");
+  EXPECT_EQ(with_source_agent("ipaddress=192.0.2.80", " lvs_support=true").outcome("source"),
+            "refused lossy");
+  const Imported disabled = with_source_agent("ipaddress=192.0.2.80", "", meta("target-role=Stopped"));
+  EXPECT_EQ(disabled.outcome("source"), "dropped lossy");
+  EXPECT_EQ(disabled.resource("vip", "SourceAddress"), "");
+}
+
+TEST(Resources, ARouteBesideSourceAddressNeedsASource) {
+  const std::string rest = primitive("vip", "IPaddr2", "ip=192.0.2.80") +
+                           primitive("plain", "Route", "destination=10.0.0.0/8") +
+                           primitive("bound", "Route", "destination=10.0.0.0/8 source=192.0.2.80");
+  const Imported result(cib(rest + primitive("source", "IPsrcaddr", "ipaddress=192.0.2.80")));
+  EXPECT_THAT(result.item("plain"), HasSubstr("parameter source"));
+  EXPECT_EQ(result.outcome("bound"), "taken");
+  EXPECT_EQ(Imported(cib(rest)).outcome("plain"), "taken");
+}
+
+TEST(Resources, IPsrcaddrStaysForAStaticAddress) {
+  const Imported result = with_source_agent("ipaddress=192.0.2.7");
+  EXPECT_EQ(result.resource("source", "Agent"), "ocf:heartbeat:IPsrcaddr");
+  EXPECT_EQ(result.resource("vip", "SourceAddress"), "");
+}
+
 TEST(Resources, RestartPolicy) {
   const Imported result(
       cib(primitive("a", "Dummy", "", meta("migration-threshold=3 failure-timeout=10min priority=5")) +
