@@ -251,7 +251,9 @@ class Restorer {
     const std::string path = entry_path(entry);
     if (!changes_.contains(path) || wanted_.at(path) == S_IFDIR) return {};
     HOLDFAST_TRY(const Location at, locate_for_change(path));
-    RETURN_IF_ERROR(remove_tree(staged_name(at.path())));
+    // The error of remove_tree() names only a path in /proc.
+    if (const Status removed = remove_tree(staged_name(at.path())); !removed)
+      return fail(removed.error().code, "Cannot replace " + path, removed.error().os_errno);
     staged_.insert(path);
     if (wanted_.at(path) == S_IFREG) unsynced_.push_back(staged_name(path));
     return writer_.create(staged_name(at.path()), entry, content);
