@@ -120,6 +120,7 @@ Words values(const Place& at, const Context& context, std::string name) {
   name = CLI::detail::to_lower(name);
   for (const std::string kind : {"node", "group", "resource", "alert"})
     if (name == kind || name == "--" + kind) return objects(context, kind);
+  if (noun == "group" && name == "--from") return objects(context, "node");
   if (noun == "db" && name == "--type") return {"list", "number", "text"};
   if (name == "type" || name == "--type") return types();
   if (name == "property" || name == "--unset") {

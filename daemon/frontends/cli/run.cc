@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "build_config.h"
 #include "frontends/cli/complete.h"
+#include "frontends/cli/config_files/node_files.h"
 #include "frontends/cli/time_option.h"
 #include "frontends/cli/verbs.h"
 #include "ops/session/output.h"
@@ -108,6 +109,8 @@ void declare(CLI::App& app, Registry& registry) {
 }
 
 int run_cli(std::vector<std::string> arguments, Context& context) {
+  if (arguments.size() == 1 && arguments.front() == config_files::request_option)
+    return config_files::answer_request(context);
   CLI::App app;
   Registry registry{context, {}, nullptr, {}};
   declare(app, registry);

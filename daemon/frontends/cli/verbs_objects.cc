@@ -1,5 +1,6 @@
 #include "check/cluster/drill.h"
 #include "frontends/cli/common/actions.h"
+#include "frontends/cli/config_files/copy_config.h"
 #include "frontends/cli/prepare/prepare.h"
 #include "frontends/cli/time_option.h"
 #include "frontends/cli/verbs.h"
@@ -54,6 +55,22 @@ void add_prepare_verb(Registry& r, CLI::App* group) {
   v->add_flag("--undo", o->undo, "Return to the data and configuration from before --move-data")
       ->excludes(move);
   v->add_flag("--dry-run", o->dry_run, "Check the nodes and show the plan of --move-data or --undo");
+  one_each_time(v->add_option("--ssh", o->ssh, "Set an option of ssh_config(5), such as User=root"))
+      ->option_text("NAME=VALUE");
+}
+
+void add_copy_config_verb(Registry& r, CLI::App* group) {
+  const auto o = std::make_shared<config_files::Options>();
+  auto* v =
+      r.verb(group, "copy-config", "Copy the ConfigFiles of a group to its other possible owners, over ssh",
+             "  holdfast group copy-config db\n  holdfast group copy-config db --from n2 --dry-run", o,
+             config_files::run);
+  r.here(v);
+  v->add_option("NAME", o->group, "Name of the group")->required();
+  v->add_option("--from", o->from, "Copy the files of this node. Default: the owner")->option_text("NODE");
+  v->add_flag("--force", o->force,
+              "Also replace newer files, and copy files that name the source's own address");
+  v->add_flag("--dry-run", o->dry_run, "Only show the differences");
   one_each_time(v->add_option("--ssh", o->ssh, "Set an option of ssh_config(5), such as User=root"))
       ->option_text("NAME=VALUE");
 }
@@ -153,6 +170,7 @@ void add_group_verbs(CLI::App* root, Registry& r) {
   change(r, group, "offline", "Stop all resources of a group", "  holdfast group offline web --wait 300", &o,
          group_offline);
   add_prepare_verb(r, group);
+  add_copy_config_verb(r, group);
   change(r, group, "restart", "Restart a group on the same node, which applies changed properties",
          "  holdfast group restart web", &o, group_restart);
   v = change(r, group, "move", "Move a group to another node. This leaves no lasting preference",

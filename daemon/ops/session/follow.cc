@@ -12,8 +12,8 @@ constexpr size_t line_bytes_max = 64 << 10;  // Longer lines are split.
 }  // namespace
 
 ProgramEnd run_to(const std::vector<std::string>& argv, Duration limit,
-                  const std::function<void(std::string_view)>& take) {
-  const auto outcome = run_program(argv, limit, {}, {.on_output = take});
+                  const std::function<void(std::string_view)>& take, const std::string& input) {
+  const auto outcome = run_program(argv, limit, {}, {.input = input, .on_output = take});
   if (outcome) return {outcome->exit_code};
   if (outcome.error().code == ErrorCode::timeout) return {137, true};
   return {outcome.error().code == ErrorCode::not_found ? 127 : 126};

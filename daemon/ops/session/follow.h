@@ -16,7 +16,7 @@ struct ProgramEnd {
 };
 // Passes stdout and stderr to `take` as they arrive. Does not wait for background processes.
 ProgramEnd run_to(const std::vector<std::string>& argv, Duration limit,
-                  const std::function<void(std::string_view)>& take);
+                  const std::function<void(std::string_view)>& take, const std::string& input = {});
 // Like run_to(), but passes whole lines.
 ProgramEnd follow(const std::vector<std::string>& argv, Duration limit,
                   const std::function<void(const std::string& line)>& tell);

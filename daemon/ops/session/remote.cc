@@ -4,6 +4,7 @@
 
 #include "base/system/distribution.h"
 #include "base/text/shell_word.h"
+#include "ops/session/follow.h"
 #include "ops/session/output.h"
 
 namespace holdfast::ops {
@@ -18,6 +19,16 @@ Error without_way(const std::string& node, const std::string& what) {
           fmt::format("Use --ssh User=NAME or ~/.ssh/config until this works without a prompt: ssh -o "
                       "BatchMode=yes {} true",
                       node)};
+}
+
+ProgramResult run_with_input(const std::vector<std::string>& words, Duration limit,
+                             const std::string& input) {
+  ProgramResult result;
+  const ProgramEnd end = run_to(
+      words, limit, [&](std::string_view part) { result.output.append(part); }, input);
+  if (end.late) return {ssh_failed, "the command timed out"};
+  result.exit_code = end.exit_code;
+  return result;
 }
 
 }  // namespace
@@ -36,9 +47,12 @@ std::vector<std::string> Remote::command(const std::string& node,
   return out;
 }
 
-Result<std::string> Remote::ask(const std::string& node, const std::string& script, Duration limit) const {
+Result<std::string> Remote::ask(const std::string& node, const std::string& script, Duration limit,
+                                const std::string& input) const {
   const std::string marked = std::string("printf '%s\\n' '-- holdfast --'; ") + script;
-  const ProgramResult done = context_.environment.run(command(node, {"sh", "-c", marked}), limit);
+  const auto words = command(node, {"sh", "-c", marked});
+  const ProgramResult done =
+      input.empty() ? context_.environment.run(words, limit) : run_with_input(words, limit, input);
   if (done.exit_code == 127 && done.output.empty())
     return fail(ErrorCode::not_found, "Cannot reach other nodes: ssh is not installed", 0,
                 "Install it with: " + install_command("ssh"));

@@ -19,8 +19,9 @@ class Remote {
 
   // Returns the arguments that run `words` unchanged on that node.
   std::vector<std::string> command(const std::string& node, const std::vector<std::string>& words) const;
-  // Returns the stdout of the script, without any login banner.
-  Result<std::string> ask(const std::string& node, const std::string& script, Duration limit) const;
+  // Returns the stdout of the script, without any login banner. The script reads `input`, which may be secret.
+  Result<std::string> ask(const std::string& node, const std::string& script, Duration limit,
+                          const std::string& input = {}) const;
   // Verifies that ssh reaches this cluster node, and not another machine with the same name.
   Status check(const std::string& node, const std::string& cluster_id) const;
 
