@@ -50,8 +50,9 @@ def ask(node: Host) -> subprocess.Popen:
     return process
 
 
-def await_drill(node: Host, group: str, ready: bool) -> None:
-    wait_for(f"the drill's result is {ready}", lambda: node.json(f"group drill {group}")["ready"] == ready, 60, 1)
+def expect_drill(node: Host, group: str, ready: bool) -> None:
+    result = node.json(f"group drill {group}")
+    assert result["ready"] == ready, result
 
 
 def test_an_edit_reaches_the_standby_and_serves_the_client(site):
@@ -65,7 +66,7 @@ def test_an_edit_reaches_the_standby_and_serves_the_client(site):
     assert n2.sh("ls /etc/nginx/sites-enabled") == "default"
     n2.sh("holdfast group copy-config web --yes")
     assert n2.sh("stat -Lc '%U:%G %a' /etc/nginx/sites-enabled/shop") == "root:www-data 640"
-    await_drill(n1, "web", True)
+    expect_drill(n1, "web", True)
     web.await_protected()
     n1.sh("holdfast group move web n2")
     assert web.page() == "edited"
@@ -78,7 +79,7 @@ def test_postgresql_keeps_a_new_login_rule_after_a_power_cut(site):
     assert "n2 has the same files as n1" in n1.sh("holdfast group copy-config db --yes")
     rule = "host app postgres 192.0.2.254/32 trust"
     n1.sh(f"sed -i '1i {rule}' {database.config_directory}/pg_hba.conf")
-    await_drill(n1, "db", False)
+    expect_drill(n1, "db", False)
     done = n1.run("holdfast group copy-config db --yes")
     assert (done.returncode, done.stderr) == (0, "") and f"+{rule}\n" in done.stdout
     assert n1.json("group drill db")["ready"]
@@ -93,10 +94,11 @@ def test_mariadb_gets_an_edit_behind_the_links_of_my_cnf(site):
     MariaDB(site).protect()
     n1, n2 = site.nodes
     n1.sh("printf '[mysqld]\\nmax_connections = 77\\n' >>/etc/mysql/my.cnf")
+    assert "my.cnf differs" in n1.run("holdfast group drill maria").stdout
     (target,) = n1.json("group copy-config maria --yes")["nodes"]
     assert [change["path"] for change in target["changes"]] == ["/etc/mysql/mariadb.cnf"]
     assert n2.sh("readlink /etc/mysql/my.cnf") == "/etc/alternatives/my.cnf"
-    await_drill(n1, "maria", True)
+    expect_drill(n1, "maria", True)
     n1.sh("holdfast group move maria n2")
     assert n2.sh("mariadb -NBe 'SELECT @@max_connections'") == "77"
 
@@ -115,7 +117,7 @@ def test_all_kinds_of_files_are_copied_from_any_node(nodes):
     assert n2.sh("stat -c %u /etc/app/a.conf") == "2002"
     assert n2.sh(f"cd {BACKUPS}/*; cat */etc/app/a.conf; ls */etc/app/gone").split() == ["old", "file"]
     assert n2.sh(f"find {BACKUPS} ! -type l -perm /077 -o ! -user root") == ""
-    await_drill(n1, "app", True)
+    expect_drill(n1, "app", True)
     assert [node["changes"] for node in n1.json("group copy-config app")["nodes"]] == [[], []]
 
 

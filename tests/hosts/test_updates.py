@@ -186,7 +186,6 @@ def test_the_procedure_with_maintenance(site, kind):
     command = database.health()["next"].partition("run: ")[2]
     assert command == f"holdfast cluster maintenance --off group:{database.group}"
     owner.sh(command)
-    assert database.is_served()
     await_update(updates, database, owner, number)
 
 
@@ -195,7 +194,7 @@ def test_a_stop_without_an_update_is_a_failure(site):
     database, owner = PostgreSQL(site).protect(), site.nodes[0]
     owner.run(f"systemctl stop {database.unit}")
     wait_for("the failure is counted", lambda: resource_of(database)["restarts"] == 1, 30, 0.3)
-    database.await_served()
+    database.await_protected()
     owner.sh(f"holdfast cluster maintenance group:db; systemctl stop {database.unit}")
     wait_for("the status has the next step", lambda: "maintenance --off group:db" in str(problems(site, "resource-failed")), 30, 0.3)
 

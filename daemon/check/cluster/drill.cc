@@ -2,58 +2,17 @@
 
 #include <future>
 
-#include "base/time/clock.h"
 #include "model/database/paths.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
-#include "model/state/group_state.h"
 #include "ops/nodes/preflight.h"
+#include "ops/nodes/recheck.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 #include "proto/published.h"
 
 namespace holdfast::ops {
 namespace {
-
-constexpr Duration recheck_timeout = Duration::seconds(20);
-
-// The owner's answer to a request to repeat its checks. Without a number, the request was not made.
-struct Recheck {
-  uint64_t number = 0;
-  Instant deadline;
-  std::string problem;
-};
-
-// An owner of an earlier release refuses the request. Its checksums are at most 30 s old.
-Recheck request_recheck(const Context& c, const api::GroupStatus& group) {
-  if (group.owner().empty() || group.state_text() == "Offline") return {};
-  api::Request request;
-  request.mutable_recheck()->set_group(group.name());
-  const auto answer =
-      connect_to(c, group.owner()).and_then([&](auto owner) { return owner.call(request, service_timeout); });
-  if (answer) return {answer->sequence(), uptime_now() + recheck_timeout};
-  if (answer.error().code == ErrorCode::invalid_argument) return {};
-  return {.problem =
-              "Cannot repeat the checks of the owner, using its last results: " + answer.error().text()};
-}
-
-// Reads the resource as soon as the node of `client` has the new results. Sets `is_late` after the deadline.
-Result<core::Tree> read_rechecked(client::Client& client, const std::string& name, const Recheck& recheck,
-                                  bool* is_late) {
-  const std::string path = core::resource_path(name);
-  for (;; sleep_for(Duration::milliseconds(50))) {
-    HOLDFAST_TRY(auto tree, read_database(client, path));
-    const auto published = tree.get(path, core::resource::Published);
-    const auto checked = to_number<uint64_t>(published_value(published, published_name::checked));
-    const bool is_stopped =
-        !published_value(published, published_name::failed_check).empty() ||
-        tree.get(path, core::resource::State) != static_cast<uint64_t>(core::ResourceState::online);
-    if (!checked || *checked >= recheck.number || is_stopped) return tree;
-    if (uptime_now() < recheck.deadline) continue;
-    *is_late = true;
-    return tree;
-  }
-}
 
 Verdict judge(const Context& c, const std::string& group, const std::vector<std::string>& with_files,
               const std::vector<std::string>& rechecked, const Recheck& recheck, const std::string& owner,
@@ -66,9 +25,8 @@ Verdict judge(const Context& c, const std::string& group, const std::vector<std:
   out.barred = !reason.can();
   if (out.barred) out.why.push_back(reason.why());
   auto client = connect_to(c, reason.node());
-  bool is_late = false;
   for (const auto& name : rechecked)
-    if (const auto read = client ? read_rechecked(*client, name, recheck, &is_late) : core::Tree(); !read)
+    if (const auto read = client ? recheck.await(*client, name) : core::Tree(); !read)
       out.notes.push_back(read.error().text());
   const auto found = client ? run_node_preflight(*client, reason.node(), group) : fail(client.error());
   // One that is down says so already.
@@ -91,14 +49,13 @@ Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, con
   HOLDFAST_TRY(const auto explanation, client.why(about, service_timeout));
   std::vector<std::string> resources, common;  // `common`: problems that concern every node
   std::vector<std::string> rechecked, owner_notes;
-  const Recheck recheck = request_recheck(c, group);
-  if (!recheck.problem.empty()) owner_notes.push_back(recheck.problem);
+  const Recheck recheck(c, group);
+  if (!recheck.problem().empty()) owner_notes.push_back(recheck.problem());
 
   for (const auto& name : group.resources()) {
-    bool is_late = false;
-    HOLDFAST_TRY(const auto tree, read_rechecked(client, name, recheck, &is_late));
+    HOLDFAST_TRY(const auto tree, recheck.await(client, name));
     const auto published = tree.get(core::resource_path(name), core::resource::Published);
-    if (is_late)
+    if (!recheck.is_answered(tree, name))
       owner_notes.push_back(
           fmt::format("'{}': the new checks have not finished, using the last results", name));
     if (!published_value(published, published_name::checked).empty()) rechecked.push_back(name);

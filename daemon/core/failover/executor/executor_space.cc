@@ -77,7 +77,8 @@ bool Executor::awaits_measurement(const failover::ResourceFacts& resource, Local
   const auto is_outdated = [&](const std::string& name) {
     return locals_.at(name).machine.space()->check_request < state.request;
   };
-  if (state.is_measuring && now < state.requested_at + measurement_timeout && std::ranges::any_of(filesystems, is_outdated)) {
+  if (state.is_measuring && now < state.requested_at + measurement_timeout &&
+      std::ranges::any_of(filesystems, is_outdated)) {
     wake(state.requested_at + measurement_timeout);
     return true;
   }

@@ -11,6 +11,7 @@
 #include "model/health/problem_list.h"
 #include "model/properties/fields.h"
 #include "ops/nodes/preflight.h"
+#include "ops/nodes/recheck.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 #include "storage/files/safe_paths.h"
@@ -203,8 +204,9 @@ class ConfigCopy {
     return resources_.contains(core::resource_of(problem));
   }
 
-  Status check_readiness(const std::string& node) const {
+  Status check_readiness(const std::string& node, const Recheck& recheck) const {
     HOLDFAST_TRY(auto client, connect_to(context_, node));
+    for (const auto& resource : resources_) RETURN_IF_ERROR(recheck.await(client, resource));
     HOLDFAST_TRY(const auto found, run_node_preflight(client, node, ""));
     for (const auto& problem : found.readiness_problems())
       if (concerns_files(problem)) return fail(ErrorCode::busy, text_of(problem));
@@ -213,14 +215,16 @@ class ConfigCopy {
 
   // Without a new check, the status would report the old differences until the next periodic check.
   void await_readiness() {
-    std::vector<std::string> ready;
-    for (const Target& target : targets_) {
-      if (target.error) continue;
-      if (const Status checked = check_readiness(target.node))
-        ready.push_back(target.node);
+    const Recheck recheck(context_, *client::find_named(status_.groups(), options_.group));
+    if (!recheck.problem().empty()) warn(recheck.problem());
+    std::vector<std::string> nodes{source_}, ready;
+    for (const Target& target : targets_)
+      if (!target.error) nodes.push_back(target.node);
+    for (const auto& node : nodes)
+      if (const Status checked = check_readiness(node, recheck))
+        ready.push_back(node);
       else
-        warn(fmt::format("Node {} is not ready: {}", target.node, checked.error().text()));
-    }
+        warn(fmt::format("Node {} is not ready: {}", node, checked.error().text()));
     const auto is_outdated = [&](const api::NodeStatus& node) {
       return is_in(node.name(), ready) &&
              std::ranges::any_of(node.readiness_problems(), [&](const auto& p) { return concerns_files(p); });

@@ -20,7 +20,7 @@
 namespace holdfast::units {
 namespace {
 
-constexpr size_t file_bytes_max = 64 << 10, fingerprint_bytes_max = 3000;
+constexpr size_t file_bytes_max = 64 << 10, fingerprint_bytes_max = 3000, link_bytes_max = 600;
 constexpr const char* elsewhere = "mounted";
 constexpr size_t config_files_max = 200;
 // Every user can read a fingerprint. Twelve bits show a difference, but cannot confirm a guessed password.
@@ -43,14 +43,14 @@ bool all_may_reach(int file) {
 }
 
 // Returns an empty string for a missing file or one outside the installed system. It enters no mount, which
-// could hang.
-std::string checksum_of(const std::string& path, bool include_private = false) {
+// could hang. Only a lookup `from_root` follows an absolute link, but it fails if /usr is a mount.
+std::string checksum_of(const std::string& path, bool include_private = false, bool from_root = false) {
   const std::string top = path.substr(0, 5);
   if (top != "/etc/" && top != "/usr/") return {};
   const int folder = open(top.c_str(), O_PATH | O_CLOEXEC);
   open_how how{.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK, .mode = 0, .resolve = RESOLVE_NO_XDEV};
-  const auto file =
-      static_cast<int>(syscall(__NR_openat2, folder, path.c_str() + top.size(), &how, sizeof how));
+  const auto file = static_cast<int>(
+      syscall(__NR_openat2, folder, path.c_str() + (from_root ? 0 : top.size()), &how, sizeof how));
   const int error = errno;
   close(folder);
   if (file < 0) return error == ENOENT ? "" : elsewhere;
@@ -64,12 +64,12 @@ std::string checksum_of(const std::string& path, bool include_private = false) {
   return std::to_string(open_to_all ? checksum : checksum % private_checksums);
 }
 
-std::map<std::string, std::string> checksums_in(const std::string& fingerprint) {
+std::map<std::string, std::string> checksums_in(const std::string& fingerprint, char separator = ':') {
   std::map<std::string, std::string> out;
   std::istringstream items(fingerprint);
   for (std::string item; items >> item;)
-    if (const size_t colon = item.find(':'); colon != std::string::npos)
-      out[item.substr(colon + 1)] = item.substr(0, colon);
+    if (const size_t end = item.find_first_of(":="); end != std::string::npos && item[end] == separator)
+      out[item.substr(end + 1)] = item.substr(0, end);
   return out;
 }
 
@@ -123,7 +123,7 @@ Result<std::string> fingerprint(const std::string& name, Duration limit) {
 }
 
 Result<std::string> fingerprint_of_files(std::vector<std::string> paths) {
-  std::string out, rest;
+  std::string out, rest, links;
   for (size_t i = 0; i < paths.size(); ++i) {
     std::string path = paths[i];
     if (!path.starts_with("/etc/") && !path.starts_with("/usr/"))
@@ -138,11 +138,17 @@ Result<std::string> fingerprint_of_files(std::vector<std::string> paths) {
       const auto entries = entries_of(path);
       for (const auto& entry : std::set<std::string>(entries.begin(), entries.end())) paths.push_back(entry);
     }
+    // Releases up to 0.4.0 do not read a file behind an absolute link, and ignore an item without a colon.
+    if (checksum == elsewhere && path.find_first_of(": \t\n") == std::string::npos &&
+        links.size() + path.size() < link_bytes_max)
+      if (const std::string target = checksum_of(path, true, true); !target.empty() && target != elsewhere)
+        links += fmt::format(" {}={}", target, path);
     std::ranges::replace_if(
         path, [](unsigned char c) { return c <= ' '; }, '?');
     append_item(out.size() < fingerprint_bytes_max ? out : rest, " ", checksum + ":" + path);
   }
-  return rest.empty() ? out : fmt::format("{} {}:ConfigFiles", out, crc32c(rest.data(), rest.size()));
+  if (!rest.empty()) out += fmt::format(" {}:ConfigFiles", crc32c(rest.data(), rest.size()));
+  return out + links;
 }
 
 std::string difference(const std::string& owners, const std::string& here, const std::string& except) {
@@ -163,6 +169,10 @@ std::string difference(const std::string& owners, const std::string& here, const
   }
   for (const auto& [path, checksum] : own)
     add(path, fmt::format("this node has {}, and the owner does not", path));
+  const auto own_links = checksums_in(here, '=');
+  for (const auto& [path, checksum] : checksums_in(owners, '='))
+    if (const auto same = own_links.find(path); same != own_links.end() && same->second != checksum)
+      add(path, fmt::format("{} differs from the owner's", path));
   if (found.size() > named_max) {
     found[named_max - 1] = fmt::format("{} more files differ", found.size() - named_max + 1);
     found.resize(named_max);
