@@ -54,7 +54,7 @@ def test_only_the_crossings_of_the_threshold_enter_the_database(site):
     assert resource(owner, "maria-fs")["published"] == published and not space_warnings(site)
     await_free(200)
     wait_for("the status warns", lambda: space_warnings(site) == ["disk-space-low"], 30, 0.3)
-    assert database.health()["state"] == "protected", database.health()
+    database.await_protected()
     owner.sh("holdfast resource set maria-fs FreeSpaceWarning=10")
     wait_for("the warning ends", lambda: not space_warnings(site), 30, 0.3)
 

@@ -151,6 +151,8 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
                 // full check.
                 next_ = whole ? Instant{} : uptime_now() + drill_pause;
                 if (!found) return done(fail(found.error()));
+                if (whole)
+                  std::erase_if(found_, [&](const auto& problem) { return !is_in(problem, *found); });
                 for (const auto& test : seen->fence_devices())
                   if (test.is_off() && !is_in(test.node(), reported_off_))
                     reported_off_.push_back(test.node());
