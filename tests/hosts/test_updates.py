@@ -1,11 +1,12 @@
 """Debian's package updates end with the new program running, and need no command."""
 import os
+import re
 
 import pytest
-from host_image import SERVICE_PACKAGES
+from host_image import POSTGRESQL, SERVICE_PACKAGES
 from hosts import in_parallel
 from services import MariaDB, Nginx, PostgreSQL, Writer
-from support import wait_for
+from support import ROOT, wait_for
 from updates import UNATTENDED_UPGRADE, UNRELATED, UPGRADE, Updates
 
 long = pytest.mark.long
@@ -219,3 +220,22 @@ def test_the_status_names_a_service_that_a_package_starts_on_the_standby(site):
     updates.release(standby, package_of(web), "configure")
     finish(apt)
     wait_for("the status says so", lambda: "already running outside the cluster" in web.health()["cause"], 60, 0.5)
+
+
+@long
+def test_the_steps_for_a_new_major_version(site):
+    """Debian has one major version, so the steps convert the data into a database cluster with another name."""
+    database, (owner, standby) = PostgreSQL(site).protect(), site.nodes
+    database.query("CALL add_row(1)")
+    text = (ROOT / "docs/guides/updates.md").read_text().replace("15", str(POSTGRESQL))
+    for old, new in ("17-main", "17-new"), ("17/main", "17/new"), ("--short 17 main", "--short 17 new"), ("-v 17", "-v 17 --rename new"):
+        text = text.replace(old, new)
+    commands = re.findall(r"n1# (.*)", text.replace("17", str(POSTGRESQL)))
+    assert len(commands) == 6
+    for command in commands:
+        owner.sh(command + " --yes" * command.startswith("holdfast"))
+    database.await_protected()
+    site.each(f"pg_dropcluster {POSTGRESQL} main")
+    owner.power_cut()
+    database.await_served()
+    assert database.rows() == {1} and standby.sh("pg_lsclusters --no-header").split()[:4] == [str(POSTGRESQL), "new", "5432", "online"]

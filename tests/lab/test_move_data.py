@@ -188,6 +188,18 @@ def test_mariadb_refusals(nodes):
     assert "no use for Clients" in refusal(first, "maria --move-data Clients=10.77.1.0/24")
 
 
+def test_an_enforcing_apparmor_profile(nodes, tmp_path):
+    first, _ = nodes
+    first.put("/root/apparmor_parser", servers.unpack_package("apparmor", tmp_path) / "sbin/apparmor_parser", mode=0o755)
+    load = "/root/apparmor_parser --config-file /dev/null --policy-features /sys/kernel/security/apparmor/features --skip-cache --replace /root/profile"
+    profile = "/usr/sbin/mariadbd flags=(attach_disconnected) { capability, network, unix, signal, / r, /{dev,etc,proc,run,sys,tmp,usr,var}/{,**} rwlkmix, RULES }\n"
+    first.put("/root/profile", profile.replace("RULES", ""))
+    with changed(first, load, load.replace("--replace", "--remove")):
+        assert "AppArmor profile /usr/sbin/mariadbd" in refusal(first, "maria --move-data")
+        first.put("/root/profile", profile.replace("RULES", "/srv/maria/data/ r, /srv/maria/data/** rwk,"))
+        run(first, f"{load} && {PREPARE} maria --move-data --dry-run")
+
+
 def test_mariadb_and_the_way_back(nodes):
     first, second = nodes
     client = f"mariadb -h {MARIA_ADDRESS} -u app -psecret -NBe"

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from pathlib import Path
 
-from . import kernel_module
+from . import config, kernel_module
 from .lab import Lab
 from .machine import Node
 
@@ -37,3 +38,10 @@ def install_module(lab: Lab, nodes: Sequence[Node] | None = None) -> None:
         node.check("depmod", timeout=600)
 
     lab.each(install, nodes)
+
+
+def unpack_package(name: str, directory: Path) -> Path:
+    """Downloads a package of the host's distribution, and returns the directory with its files and scripts."""
+    config.tool("apt-get", "-o", "APT::Sandbox::User=root", "download", name, cwd=directory)
+    config.tool("dpkg-deb", "--raw-extract", next(directory.glob(f"{name}_*.deb")), directory / name)
+    return directory / name
