@@ -1,4 +1,4 @@
-holdfast_library(holdfast_base DIRECTORIES . io process system text threads time LINK Threads::Threads)
+holdfast_library(holdfast_base DIRECTORIES . io packages process system text threads time LINK Threads::Threads)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/packaging/distributions.txt)
 file(READ ${PROJECT_SOURCE_DIR}/packaging/distributions.txt table)
 string(REGEX REPLACE " +" " " table "${table}")

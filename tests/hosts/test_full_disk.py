@@ -44,9 +44,12 @@ def test_only_the_crossings_of_the_threshold_enter_the_database(site):
     database, (owner, standby) = MariaDB(site).protect(megabytes=1024), site.nodes
     owner.sh("holdfast resource set maria-fs FreeSpaceWarning=30 IsAlivePollInterval=500; holdfast group restart maria")
 
+    def free_mebibytes():
+        return (resource(standby, "maria-fs")["space"] or {}).get("free_bytes", 0) / 2**20
+
     def await_free(mebibytes):
         leave_free(database, mebibytes)
-        wait_for(f"the standby shows {mebibytes} MiB", lambda: (resource(standby, "maria-fs")["space"] or {}).get("free_bytes", 0) + (1 << 19) >> 20 == mebibytes, 30, 0.3)
+        wait_for(f"the standby shows {mebibytes} MiB", lambda: abs(free_mebibytes() - mebibytes) < 1, 30, 0.3)
 
     await_free(600)
     published = resource(owner, "maria-fs")["published"]

@@ -192,7 +192,8 @@ def test_an_enforcing_apparmor_profile(nodes, tmp_path):
     first, _ = nodes
     first.put("/root/apparmor_parser", servers.unpack_package("apparmor", tmp_path) / "sbin/apparmor_parser", mode=0o755)
     load = "/root/apparmor_parser --config-file /dev/null --policy-features /sys/kernel/security/apparmor/features --skip-cache --replace /root/profile"
-    profile = "/usr/sbin/mariadbd flags=(attach_disconnected) { capability, network, unix, signal, / r, /{dev,etc,proc,run,sys,tmp,usr,var}/{,**} rwlkmix, RULES }\n"
+    profile = ("/usr/sbin/mariadbd flags=(attach_disconnected) {\n"
+               "capability, network, unix, signal, / r, /{dev,etc,proc,run,sys,tmp,usr,var}/{,**} rwlkmix, RULES }\n")
     first.put("/root/profile", profile.replace("RULES", ""))
     with changed(first, load, load.replace("--replace", "--remove")):
         assert "AppArmor profile /usr/sbin/mariadbd" in refusal(first, "maria --move-data")

@@ -28,7 +28,8 @@ def add_row(node, number):
 @pytest.fixture(scope="module")
 def nodes(lab):
     follow_first_cluster(lab)
-    run(lab.nodes[1], f"""{PSQL} "CREATE TABLE rows (number int); CREATE PROCEDURE add_row(n int) LANGUAGE plpgsql AS 'BEGIN INSERT INTO rows VALUES (n); END'" """)
+    procedure = "CREATE PROCEDURE add_row(n int) LANGUAGE plpgsql AS 'BEGIN INSERT INTO rows VALUES (n); END'"
+    run(lab.nodes[1], f'{PSQL} "CREATE TABLE rows (number int); {procedure}"')
     return lab.nodes
 
 

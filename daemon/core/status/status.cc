@@ -333,7 +333,8 @@ void warn_resource(const Tree& tree, const api::ResourceStatus& resource, api::S
   std::string failure =
       with_reason(fmt::format("resource '{}' failed on '{}'", name, subject.node), resource.message());
   if (failure.ends_with('.')) failure.pop_back();
-  if (const std::string command = leave_maintenance_command(tree, name); !command.empty())
+  if (const std::string command = leave_maintenance_command(tree, name);
+      !command.empty() && !published_value(resource.published(), published_name::failed_check).empty())
     return warn(status, warning::resource_failed, subject, failure, "To start it again, run: " + command);
   if (!failover::is_unproven(tree, name))
     return warn(status, warning::resource_failed, subject, failure,

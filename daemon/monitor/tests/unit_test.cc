@@ -588,12 +588,19 @@ TEST_F(SystemdUnit, AFrozenOneEndsWithTheService) {
   EXPECT_EQ(state("simple"), "inactive");
 }
 
+// True for the report that follows the first inspection of a unit.
+bool names_main_program(const Report& report) {
+  return std::ranges::any_of(report.published(),
+                             [](const auto& value) { return value.name() == "MainProgram"; });
+}
+
 TEST_F(SystemdUnit, SystemdMayLoadItsUnitsAndItselfAnew) {
   MonitorProcess m({});
   Parameters simple = {{"Unit", "simple"}};
   m.run(Order::OPEN, "u", "systemd-unit", simple);
   ASSERT_EQ(m.run(Order::ONLINE, "u", "", simple, [](Order& o) { o.set_is_alive_ms(20); }).state(),
             State::ONLINE);
+  ASSERT_TRUE(m.wait_report(names_main_program));
   pid_t pid = main_pid("simple");
   for (int i = 0; i < 2; ++i)
     for (const char* verb : {"daemon-reload", "daemon-reexec"}) {
@@ -661,6 +668,7 @@ TEST_F(SystemdUnit, ZAShutdownLeavesItToTheCluster) {
   MonitorProcess m({});
   output_of("systemctl start holdfastd");
   m.bring_up("u", "systemd-unit", {{"Unit", "simple"}});
+  ASSERT_TRUE(m.wait_report(names_main_program));
   output_of("systemctl start --no-block --job-mode=replace-irreversibly shutdown.target");
   ASSERT_TRUE(eventually([] { return access("/run/stopping", F_OK) == 0; }));
   EXPECT_NE(output_of("systemctl list-jobs").find("simple.service"), std::string::npos)

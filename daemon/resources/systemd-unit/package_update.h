@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/error.h"
-#include "base/system/packages.h"
+#include "base/packages/packages.h"
 #include "sdk/host.h"
 
 namespace holdfast {

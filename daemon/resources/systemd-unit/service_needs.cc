@@ -7,10 +7,10 @@
 #include <filesystem>
 #include <set>
 
+#include "base/packages/packages.h"
 #include "base/published_names.h"
 #include "base/stable_id.h"
 #include "base/system/distribution.h"
-#include "base/system/packages.h"
 #include "base/text/shell_word.h"
 #include "base/time/clock.h"
 #include "build_config.h"

@@ -1,7 +1,7 @@
 #include "service/host/host_sampler.h"
 #include <utility>
 #include "base/disk_identity.h"
-#include "base/system/packages.h"
+#include "base/packages/packages.h"
 #include "base/time/clock.h"
 #include "base/witness_name.h"
 #include "check/node/preflight.h"

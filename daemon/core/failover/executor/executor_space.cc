@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "core/failover/executor/executor.h"
+#include "core/failover/executor/space.h"
 #include "model/properties/bounds.h"
-#include "model/state/space.h"
 #include "model/state/storage_stack.h"
 #include "proto/published.h"
 

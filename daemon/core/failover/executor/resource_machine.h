@@ -8,9 +8,9 @@
 #include <variant>
 #include <vector>
 
+#include "core/failover/executor/space.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
-#include "model/state/space.h"
 #include "proto/monitor.pb.h"
 
 namespace holdfast::core {

@@ -1,4 +1,4 @@
-#include "base/system/packages.h"
+#include "base/packages/packages.h"
 
 #include <sys/stat.h>
 
