@@ -59,8 +59,10 @@ Result<ServiceNeeds> run_needs_command(const std::string& command, const char* v
 // True if the path is on a file system of the host. Any other file system may move with a group.
 bool is_on_host(std::filesystem::path path) {
   struct stat about {};
-  do path = path.parent_path();
-  while (stat(path.c_str(), &about) != 0 && path.has_relative_path());
+  if (lstat(path.c_str(), &about) != 0 || !S_ISDIR(about.st_mode)) {
+    do path = path.parent_path();
+    while (stat(path.c_str(), &about) != 0 && path.has_relative_path());
+  }
   return std::ranges::any_of(std::array{"/", "/usr", "/etc", "/opt", "/var"}, [&](const char* directory) {
     struct stat top {};
     return stat(directory, &top) == 0 && top.st_dev == about.st_dev;
