@@ -128,7 +128,8 @@ def test_a_newer_file_needs_force(nodes, file):
     n1.sh("echo first | tee /etc/app/a.conf /etc/app/b.conf")
     n2.sh(f"echo second >{file}")
     before = [listing(node) for node in nodes]
-    assert f"{file} on n2" in refused(n1, f"{COPY} --yes")
+    refusal = refused(n1, f"{COPY} --yes")
+    assert f"{file} on n2" in refusal and "--from n2" in refusal
     assert [listing(node) for node in nodes] == before
     n1.sh(f"{COPY} --yes --force")
     assert listing(n2) == listing(n3) == before[0]
@@ -168,7 +169,7 @@ def test_secrets_are_copied_but_not_shown(nodes):
     n1.write("/etc/app/server.pem", KEY)
     n1.write("/etc/app/bare", "c2VjcmV0\n", "640")
     n1.write("/etc/app/root.conf", "c2VjcmV0\n", "600")
-    n1.write("/etc/app/a.conf", "port 7\nrequirepass c2VjcmV0\n", "640")
+    n1.write("/etc/app/a.conf", "port 7\nrequirepass c2VjcmV0\nuser a password c2VjcmV0\nhost a ldap ldapbindpasswd=c2VjcmV0\n", "640")
     n1.write("/etc/app/b.conf", "password = c2VjcmV0\n")
     n1.sh("mkdir -m 700 /etc/app/private; echo c2VjcmV0 >/etc/app/private/bare")
     for shown in n2.sh(f"{COPY} --dry-run --json"), n2.sh(f"{COPY} --yes"):

@@ -148,18 +148,22 @@ class ConfigCopy {
   }
 
   Result<int> copy_if_confirmed() {
-    std::string nodes, dangers;
+    std::string nodes, dangers, endangered;
     for (const Target& target : targets_) {
       if (!target.differences.empty()) append_item(nodes, ", ", target.node);
       for (const auto& [change, danger] : target.differences)
-        if (!danger.empty())
+        if (!danger.empty()) {
           append_item(dangers, "; ", fmt::format("{} on {} {}", change.path, target.node, danger));
+          endangered = target.node;
+        }
     }
     if (!dangers.empty() && !options_.force)
-      return fail(ErrorCode::conflict, dangers, 0,
-                  fmt::format("Correct the files, or choose another source with --from. To copy them anyway, "
-                              "run: {} --from {} --force",
-                              command_line(), shell_word(source_)));
+      return fail(
+          ErrorCode::conflict, dangers, 0,
+          fmt::format(
+              "Correct the files. If those of {} are right, use --from {} instead. To overwrite them, "
+              "run: {} --from {} --force",
+              endangered, shell_word(endangered), command_line(), shell_word(source_)));
     if (options_.dry_run) {
       say("Dry run: nothing was changed");
       return exit_ok;

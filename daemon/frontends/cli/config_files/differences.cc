@@ -35,16 +35,27 @@ bool may_show(const ArchivedFile& file, const Snapshot& snapshot) {
          ((file.mode & S_IRGRP) != 0 && (file.path.ends_with(".conf") || file.path.ends_with(".cnf")));
 }
 
+// Returns the position at which a secret value begins, or npos. In "host keycloak all" there is none.
+size_t start_of_secret(const std::string& line) {
+  const std::string lower = to_lower_ascii(line);
+  const size_t first = lower.find_first_not_of("+- \t#;");
+  for (size_t start = first, end = 0; (end = lower.find_first_of(" \t=", start)) != std::string::npos;
+       start = lower.find_first_not_of(" \t=", end)) {
+    const std::string_view word = std::string_view(lower).substr(start, end - start);
+    const size_t next = lower.find_first_not_of(" \t", end);
+    const bool is_setting = start == first || (next != std::string::npos && lower[next] == '=');
+    for (const char* hint : {"pass", "passwd", "password", "secret", "token", "key", "auth", "rootpw"})
+      if (is_setting ? word.find(hint) != std::string::npos : word.ends_with(hint)) return end;
+  }
+  return std::string::npos;
+}
+
 // redact() needs "=" or ":" before a value, but a private file may also have "requirepass VALUE".
 std::string without_secrets(const std::string& diff, bool is_public) {
   if (is_public) return redact(diff);
   std::string out;
   for (const auto& line : split(redact(diff), '\n')) {
-    const std::string lower = to_lower_ascii(line);
-    size_t word = std::string::npos;
-    for (const char* hint : {"pass", "secret", "token", "key", "auth", "rootpw"})
-      word = std::min(word, lower.find(hint));
-    const size_t value = line.find_first_of(" \t=", word);
+    const size_t value = start_of_secret(line);
     out += (value == std::string::npos ? line : line.substr(0, value) + " ***") + "\n";
   }
   return out;
