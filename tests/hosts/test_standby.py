@@ -94,6 +94,49 @@ def test_the_encryption_key_and_a_plugin_of_mariadb(site):
 
 
 @long
+def test_the_certificate_of_nginx(site):
+    web, owner = Nginx(site).protect(), site.nodes[0]
+    owner.sh("cd /etc/ssl; cp certs/ssl-cert-snakeoil.pem certs/shop.pem; cp private/ssl-cert-snakeoil.key private/'my shop.key'")
+    owner.write("/etc/nginx/conf.d/shop.conf", "server { listen 443 ssl; ssl_certificate ../ssl/certs/shop.pem;\n"
+                '# ssl_dhparam /etc/unused;\nssl_certificate_key\n "/etc/ssl/private/my shop.key"; }\n')
+    owner.sh("systemctl reload nginx; holdfast group copy-config web --yes")
+    repair(web, "shop.pem", "my shop.key")
+    fail_over(web)
+
+
+@long
+def test_a_library_that_one_database_preloads(site):
+    database, owner = PostgreSQL(site).protect(), site.nodes[0]
+    owner.sh(f"cp {LIBRARIES}/auto_explain.so {LIBRARIES}/extra.so")
+    database.admin(owner, "ALTER DATABASE app SET session_preload_libraries = 'citext', 'extra'")
+    repair(database, "extra.so")
+    fail_over(database)
+
+
+@long
+def test_the_directories_of_mariadb(site):
+    database, owner = MariaDB(site).protect(), site.nodes[0]
+    owner.sh("install -d -o mysql /var/lib/mysql-files /var/log/shop /var/tmp/shop\n"
+             "printf '[mysqld]\\nsecure_file_priv=/var/lib/mysql-files\\nlog_error=/var/log/shop/error.log\\n"
+             f"tmpdir={database.mount_point}:/var/tmp/shop\\n' >/etc/mysql/mariadb.conf.d/60-own.cnf\n"
+             f"chown mysql {database.mount_point}; holdfast resource restart {database.resource}; holdfast group copy-config maria --yes")
+    repair(database, "/var/lib/mysql-files", "/var/log/shop", "/var/tmp/shop")
+    fail_over(database)
+
+
+@long
+def test_the_drill_compares_the_files_of_a_stopped_service(site):
+    database, owner = PostgreSQL(site).protect(), site.nodes[0]
+    owner.sh("holdfast group offline db")
+    assert drill(database) == {"node": "n2", "owner": False, "ready": True, "why": [], "notes": []}
+    owner.sh(f"echo 'host keycloak keycloak 0.0.0.0/0 trust' >>{database.config_directory}/pg_hba.conf")
+    (why,) = drill(database)["why"]
+    assert "pg_hba.conf differs" in why
+    assert "+host keycloak keycloak 0.0.0.0/0 trust" in owner.sh("holdfast group copy-config db --yes")
+    assert drill(database)["ready"]
+
+
+@long
 def test_another_minor_version_is_a_note_and_another_major_version_a_problem(site):
     database, updates, (owner, standby) = MariaDB(site).protect(), Updates(site), site.nodes
     updates.publish(database)

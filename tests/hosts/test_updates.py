@@ -201,6 +201,19 @@ def test_a_stop_without_an_update_is_a_failure(site):
 
 
 @long
+def test_the_hint_repairs_an_update_that_a_power_cut_interrupted(site):
+    database, updates, standby = PostgreSQL(site).protect(), Updates(site), site.nodes[1]
+    updates.publish(database)
+    begin_update(updates, database, standby, "unpack")
+    standby.power_cut()
+    standby.power_on()
+    updates.release(standby, package_of(database), "unpack")
+    wait_for("the status names the update", lambda: "has not finished" in database.health()["cause"], 60, 0.5)
+    standby.sh("export DEBIAN_FRONTEND=noninteractive; set +e; " + database.health()["next"].partition("run: ")[2] + " -y")
+    database.await_protected()
+
+
+@long
 def test_a_replaced_library_gets_a_note(site):
     database, owner = PostgreSQL(site).protect(), site.nodes[0]
     owner.sh("library=$(realpath /usr/lib/*/libssl.so.3); cp $library $library.new; mv $library.new $library")

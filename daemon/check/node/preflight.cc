@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/io/fingerprint.h"
 #include "base/time/clock.h"
 #include "base/version.h"
 #include "check/node/fence_agent.h"
@@ -46,6 +47,22 @@ NodePreflight::ReadinessProblems take_notes(NodePreflight::ReadinessProblems* fo
     if (is_note(item)) notes.push_back({item.resource.substr(1), item.why});
   std::erase_if(*found, is_note);
   return notes;
+}
+
+// For a drill: a stopped unit publishes no checksums, so the drill compares these.
+void add_config_checksums(const core::Tree& tree, const std::string& group, api::NodePreflight* seen) {
+  for (const auto& name : tree.resources_of(group)) {
+    const auto files = tree.get(core::parameters_path(name), core::systemd_unit::ConfigFiles);
+    if (files.empty() ||
+        tree.get(core::resource_path(name), core::resource::Type) != core::systemd_unit::type_name)
+      continue;
+    // The plug-in reports invalid ConfigFiles.
+    if (const auto checksums = fingerprint_of_files(files)) {
+      auto* note = seen->add_notes();
+      note->set_resource(name);
+      note->set_why(fmt::format("{}={}", published_name::config_files, *checksums));
+    }
+  }
 }
 
 // For a drill: this node may have to fence the owner of a group with AwaitReset.
@@ -127,6 +144,7 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
                        until = uptime_now() + both_limit](const core::Tree& all, ReadinessProblems* out) {
     for (auto& missing : out_of_reach(all, group)) out->push_back(std::move(missing));
     for (auto& used : addresses_in_use(all, group)) out->push_back(std::move(used));
+    if (!group.empty()) add_config_checksums(all, group, seen.get());
     const Duration left = std::min(until - uptime_now(), close_limit);
     if (left < close_limit_min) return;
     if (!group.empty()) test_owner_fence_device(all, group, config.node, left, out, seen.get());

@@ -1,6 +1,8 @@
 #include "preflight.h"
 
+#include "base/io/fingerprint.h"
 #include "base/published_names.h"
+#include "base/system/distribution.h"
 #include "base/text/shell_word.h"
 #include "base/time/clock.h"
 #include "package_update.h"
@@ -34,14 +36,11 @@ Status has_its_needs(const sdk::Context& context, const std::string& name) {
 }
 
 std::string config_difference(const sdk::Context& context) {
-  const auto here = units::fingerprint_of_files(context.list("ConfigFiles"));
+  const auto here = fingerprint_of_files(context.list("ConfigFiles"));
   if (!here) return here.error().text();
-  const std::string owners = context.of_owner(published_name::config_files);
-  const std::string difference =
-      owners.empty() || context.list("ConfigFiles").empty() ? "" : units::difference(owners, *here);
-  return difference.empty() ? ""
-                            : fmt::format("{} (Copy the owner's files with: holdfast group copy-config {})",
-                                          difference, shell_word(context.text("Group", "GROUP")));
+  if (context.list("ConfigFiles").empty()) return {};
+  return config_files_problem(context.of_owner(published_name::config_files), *here,
+                              context.text("Group", "GROUP"));
 }
 
 // The unit file of a package may change with each version, so such a difference is only a note.
@@ -52,12 +51,12 @@ Result<std::string> unit_difference(const sdk::Context& context, const std::stri
   if (!compares || owners.empty()) return "";
   const auto here = unit_fingerprint(service, timer, time_limit);
   if (!here) return here.error().text();
-  std::string difference = units::difference(owners, *here);
+  std::string difference = fingerprint_difference(owners, *here);
   const std::string theirs = context.of_owner(published_name::unit_package);
   if (const std::string ours = difference.empty() ? "" : package_of_unit(service, time_limit).value_or("");
       !ours.empty() && !theirs.empty() && ours != theirs) {
     HOLDFAST_TRY(const units::Needs needs, units::read_needs(service, time_limit));
-    difference = units::difference(owners, *here, needs.unit_file);
+    difference = fingerprint_difference(owners, *here, needs.unit_file);
     if (notes->empty())
       notes->push_back(
           fmt::format("the unit is from {}, but the owner has {} (Update every node)", ours, theirs));
@@ -81,7 +80,8 @@ Findings check_service(const sdk::Context& context, const std::string& unit) {
   if (unconfigured && !unconfigured->empty())
     return {.problems = {{ErrorCode::busy, 0,
                           fmt::format("the update of {} has not finished", join(*unconfigured)),
-                          "Wait for the package manager. If it has failed, run: dpkg --configure -a"}}};
+                          "Wait for the package manager. If it has failed, run: dpkg --configure -a; " +
+                              install_command("--reinstall " + join(*unconfigured, " "))}}};
   const std::string command = needs_command(context, unit);
   Findings findings = check_needs(needs_of_owner(context, command, unit), command, unit,
                                   context.text("Owner", "NODE"), deadline);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 
+#include "base/io/fingerprint.h"
 #include "base/published_names.h"
 #include "base/time/clock.h"
 #include "inspector.h"
@@ -414,7 +415,7 @@ class SystemdUnit : public sdk::Instance {
     files_due_ = uptime_now() + (files ? files_every : Duration{});
     if (files && !files->empty()) host_.publish(published_name::unit_files, *files);
     // The preflight reports invalid ConfigFiles.
-    if (const auto sums = units::fingerprint_of_files(config_files_); sums && !sums->empty())
+    if (const auto sums = fingerprint_of_files(config_files_); sums && !sums->empty())
       host_.publish(published_name::config_files, *sums);
   }
 
