@@ -17,6 +17,7 @@ BLOCK_DEVICE = "needs a data disk, which only tests/lab has"
 WITHOUT_ACTION = {
     "cluster create": "the rig runs it for each new cluster",
     "setup": "changes the settings of its hosts, so only tests/lab runs it",
+    "group copy-config": "changes /etc over ssh, so only tests/hosts and tests/lab run it",
     "witness token": "the rig runs it for each outside witness",
     "witness join": "the rig runs it for each outside witness",
     "witness remove": "runs on a machine outside the cluster",
