@@ -3,6 +3,7 @@
 #include "core/failover/executor/executor.h"
 #include "model/mirror/mirror.h"
 #include "model/properties/fields.h"
+#include "model/state/parameters.h"
 #include "model/state/storage_stack.h"
 
 namespace holdfast::core {
@@ -10,15 +11,10 @@ namespace holdfast::core {
 void Executor::add_mirror_parameters(const std::string& name, monitor::Order* order) const {
   const Tree& tree = host_.database();
   if (!failover::commits_mirror_records(tree)) return;
-  const auto add = [&](const char* parameter_name, const std::string& value) {
-    auto* parameter = order->add_parameters();
-    parameter->set_name(parameter_name);
-    parameter->set_value(value);
-  };
-  add("Guarantee", failover::dependents_use_mirror_gate(tree, name) ? "1" : "0");
+  add_parameter("Guarantee", failover::dependents_use_mirror_gate(tree, name) ? "1" : "0", order);
   const auto witnesses = tree.get("cluster", cluster::Witnesses);
-  add("Quorum", witnesses.empty() ? host_.quorum_device() : join(witnesses, "\n"));
-  add("Survivor", failover::requested_survivor(tree, name, host_.wall_time_ms()));
+  add_parameter("Quorum", witnesses.empty() ? host_.quorum_device() : join(witnesses, "\n"), order);
+  add_parameter("Survivor", failover::requested_survivor(tree, name, host_.wall_time_ms()), order);
 }
 
 uint64_t Executor::survivor_request(const std::string& name) const {
