@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <future>
 
+#include "base/process/search_path.h"
 #include "base/text/utf8.h"
 #include "base/time/clock.h"
 #include "model/state/nodes.h"
@@ -56,9 +57,7 @@ FenceAgentOutcome run_fence_agent(const core::FenceDevice& device, core::FenceAc
   const Instant begun = uptime_now();
   const auto ran =
       run_program({"timeout", "--signal=KILL", seconds, device.agent}, device.timeout + Duration::seconds(1),
-                  keep_waiting,
-                  {.environment = {"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"},
-                   .input = agent_input(device, action)});
+                  keep_waiting, {.environment = {search_path}, .input = agent_input(device, action)});
   std::string output = printable_output(device, ran ? ran->output : ran.error().text());
   if (ran && ran->exit_code == 0)
     return {action == core::FenceAction::off ? Power::off : Power::on, {}, output};

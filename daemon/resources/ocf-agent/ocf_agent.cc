@@ -6,6 +6,7 @@
 
 #include "agent.h"
 #include "base/pacemaker_agents.h"
+#include "base/process/search_path.h"
 #include "meta_data.h"
 #include "parameters.h"
 #include "resources/common/process/service.h"
@@ -132,7 +133,7 @@ class OcfAgent : public program::Service {
             std::string("HA_RSCTMP=") + scratch,
             "HA_DATEFMT= ",  // the journal knows the time
             "HA_LOGFACILITY=none",
-            "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"};
+            search_path};
   }
 
   // Read again when the agent is another one, or was updated.

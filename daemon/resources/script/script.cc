@@ -2,6 +2,7 @@
 // docs/reference/resource-types.md has its properties.
 #include <unistd.h>
 
+#include "base/process/search_path.h"
 #include "exit_status.h"
 #include "resources/common/process/command_line.h"
 #include "resources/common/process/service.h"
@@ -47,8 +48,7 @@ class Script : public program::Service {
       out.argv = {path, context.text(verb_name, verb)};
       out.argv.insert(out.argv.end(), arguments.begin(), arguments.end());
       // Otherwise scripts hand the work to systemd, whose processes are not this resource's.
-      out.environment = {"SYSTEMCTL_SKIP_REDIRECT=1",
-                         "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"};
+      out.environment = {"SYSTEMCTL_SKIP_REDIRECT=1", search_path};
       for (const auto& entry : context.list("Environment")) out.environment.push_back(entry);
       HOLDFAST_TRY(out.limit, context.milliseconds(limit_name, limit_ms, 1, 86400000));
       return out;

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "base/packages/packages.h"
+#include "base/process/search_path.h"
 #include "base/published_names.h"
 #include "base/stable_id.h"
 #include "base/system/distribution.h"
@@ -22,7 +23,6 @@ namespace {
 constexpr Duration list_timeout = Duration::seconds(60);
 // The needs are stored in one value of the database, which has 64 KiB.
 constexpr size_t needs_max = 200, need_bytes_max = 200, output_bytes_max = 16 << 20;
-constexpr const char* search_path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 constexpr const char* no_detail = "-";
 
 // Runs the command, and returns its distinct lines that name a need. The output includes standard error.

@@ -1,6 +1,7 @@
 #include "service/host/health_programs.h"
 #include <algorithm>
 #include "base/process/process.h"
+#include "base/process/search_path.h"
 #include "base/text/utf8.h"
 #include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
@@ -21,11 +22,10 @@ struct HealthRun {
 HealthRun run_health_program(const core::HealthCheck& check, const std::string& node_name) {
   const std::string seconds = std::to_string(check.interval.ms() / 1000);
   const Instant begun = uptime_now();
-  const auto outcome =
-      run_program({"timeout", "--signal=KILL", seconds, "/bin/sh", "-c", check.command},
-                  check.interval + Duration::seconds(1), {},
-                  {.environment = {"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
-                                   "HOLDFAST_GROUP=" + check.group, "HOLDFAST_NODE=" + node_name}});
+  const auto outcome = run_program(
+      {"timeout", "--signal=KILL", seconds, "/bin/sh", "-c", check.command},
+      check.interval + Duration::seconds(1), {},
+      {.environment = {search_path, "HOLDFAST_GROUP=" + check.group, "HOLDFAST_NODE=" + node_name}});
   if (outcome && outcome->exit_code == 0) return {};
   std::string output = outcome ? outcome->output : outcome.error().text();
   if (uptime_now() - begun >= check.interval * 9 / 10 && (!outcome || outcome->exit_code > 128))

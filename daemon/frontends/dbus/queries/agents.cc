@@ -5,6 +5,7 @@
 
 #include "base/io/read_file.h"
 #include "base/process/process.h"
+#include "base/process/search_path.h"
 #include "base/strings.h"
 #include "model/database/field.h"
 #include "model/properties/secret_hints.h"
@@ -24,8 +25,7 @@ Result<ocf::MetaData> run_meta_data(const std::string& name) {
   std::string text;
   ProgramOptions options;
   options.environment = {"OCF_ROOT=" + ocf::ocf_root(), "OCF_RESOURCE_PROVIDER=" + agent.provider,
-                         "OCF_RESOURCE_TYPE=" + agent.type,
-                         "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"};
+                         "OCF_RESOURCE_TYPE=" + agent.type, search_path};
   options.on_output = [&](std::string_view part) {
     if (text.size() < meta_data_bytes_max) text += part;
   };
