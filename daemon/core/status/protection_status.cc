@@ -2,7 +2,7 @@
 
 #include "base/text/shell_word.h"
 #include "core/failover/placement/admission.h"
-#include "core/failover/placement/history.h"
+#include "core/failover/placement/node_failures.h"
 #include "core/failover/placement/policy.h"
 #include "model/codes/codes.h"
 #include "model/health/problem_list.h"
@@ -10,7 +10,6 @@
 #include "model/lun/survival.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
-#include "model/time/wall_time.h"
 
 namespace holdfast::core {
 namespace {
@@ -27,23 +26,6 @@ api::Warning quorum_dependence(const api::Status& status, const Survival& surviv
   return make_warning(finding::no_standby, {},
                       fmt::format("the quorum would have no majority without node '{}'", owner),
                       "Show the witnesses with: holdfast quorum status");
-}
-
-// Returns the nodes on which the last stay of the group had a failure, within FailoverPeriod.
-NodeSet nodes_of_last_failures(const Situation& now, const api::GroupStatus& group) {
-  const uint64_t period_ms = failover::failover_period_ms(now.tree.key(group_path(group.name())));
-  NodeSet nodes;
-  for (const auto& move : read_history(now.tree, group.name())) {
-    const std::string& cause =
-        move.generation == group.generation() && move.cause.empty() ? group.owner_cause() : move.cause;
-    if (!move.from.is_none() && cause == owner_cause::resource &&
-        within_span(move.wall_ms, period_ms, now.wall_ms))
-      nodes.add(move.from);
-    if (move.to.is_none()) continue;
-    nodes.remove(move.to);
-    if (move.failed_ms != 0 && within_span(move.failed_ms, period_ms, now.wall_ms)) nodes.add(move.to);
-  }
-  return nodes;
 }
 
 // Returns why the group would not start after a takeover by any node, or an empty string.
@@ -75,7 +57,7 @@ Unready unready_nodes(const Tree& tree, const api::Status& status) {
 // protects nothing. Returns the next step if there is no standby.
 std::string find_standby(const Situation& now, const Unready& unready, api::GroupStatus* group) {
   const NodeId owner{now.tree.get(group_path(group->name()), group::Owner)};
-  const NodeSet failed_on = nodes_of_last_failures(now, *group);
+  const NodeSet failed_on = nodes_with_failures(now.tree, group->name(), now.wall_ms);
   auto question =
       now.snapshot().joint_question(group->name(), PlacementCause::node_failure, NodeSet::of(owner));
   auto supposed = failover::read_group(now.tree, group->name());

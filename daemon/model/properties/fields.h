@@ -65,6 +65,9 @@ inline constexpr TextField EnrollmentHash{"EnrollmentHash"}, CertificateRequest{
 inline constexpr ListField Unreachable{"Unreachable"}, ReadinessProblems{"Obstacles"},
     ReadinessNotes{"ReadinessNotes"}, FormerFingerprints{"FormerFingerprints"},
     ProtectionCodes{"ProtectionCodes"};
+// See model/state/evidence.h.
+inline constexpr TextField CheckedGroups{"CheckedGroups"};
+inline constexpr NumberField CheckedJoins{"CheckedJoins"};
 // See model/state/connectivity.h.
 inline constexpr ListField ConnectivityProblems{"ConnectivityProblems"},
     ConnectivityConfirmed{"ConnectivityConfirmed"}, Gateways{"Gateways"};
@@ -119,6 +122,8 @@ inline constexpr NumberField ForcedGeneration{"ForcedGeneration"};
 inline constexpr NumberField ActiveGeneration{"ActiveGeneration"};
 // The nodes that a related group has left after a failure, and the time of the last such failure.
 inline constexpr NumberField FailedOn{"FailedOn"}, FailedOnSince{"FailedOnSince"};
+// See core/failover/placement/node_failures.h.
+inline constexpr ListField NodeFailures{"NodeFailures"};
 // See model/relations/parallel.h.
 inline constexpr TextField InstanceOf{"InstanceOf"};
 inline constexpr FlagField Retired{"Retired"};
@@ -148,7 +153,7 @@ inline constexpr ListField Published{"Published"}, GivenDisk{"GivenDisk"};
 // names.
 inline constexpr NumberField CaptureGeneration{"CaptureGeneration"};
 inline constexpr ListField CapturePaths{"CapturePaths"};
-inline constexpr TextField CaptureProblem{"CaptureProblem"};
+inline constexpr TextField CaptureProblem{"CaptureProblem"}, CaptureProblemPath{"CaptureProblemPath"};
 // See model/state/supervised.h.
 inline constexpr NumberField Unproven{"Unproven"};  // the generation in which it was added
 inline constexpr NumberField RestartRequest{"RestartRequest"}, RestartGeneration{"RestartGeneration"},
