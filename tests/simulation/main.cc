@@ -196,6 +196,9 @@ int main(int argc, char** argv) {
       ->check(CLI::ExistingDirectory);
   app.add_flag("--conforms", conforms,
                "the same, and: all of the model occurs, and falsified histories are refused");
+  bool prints_digests = false;
+  app.add_flag("--digest", prints_digests,
+               "Print a digest of each history, which a refactoring must not change");
   app.add_flag("--update", update, "write the traces of scenarios anew");
   CLI11_PARSE(app, argc, argv);
   if (!scenarios.empty()) return play_scenarios(scenarios, update, verbose);
@@ -252,6 +255,7 @@ int main(int argc, char** argv) {
                             : preset != nullptr ? preset(s, verbose)
                                                 : play(plan);
     ++played;
+    if (prints_digests) fmt::print("seed {}: digest {:016x}\n", s, outcome.digest);
     acknowledged += outcome.acknowledged;
     steps += outcome.steps;
     simulated_s += outcome.simulated_s;

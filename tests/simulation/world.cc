@@ -383,6 +383,12 @@ void World::stepped(int node, const core::Event& event, const core::Output& outp
 }
 
 void World::committed(int node, const core::Output::ReplicaWrite& write) {
+  if (write.news && write.update) {
+    std::multiset<std::string> changes;
+    for (const auto& change : write.update->transaction().changes())
+      changes.insert(change.SerializeAsString());
+    for (const auto& change : changes) add_to_digest(change);
+  }
   const core::Core& core = *services_[static_cast<size_t>(node)]->core();
   checker_.committed(node, core, write);
   // The log tells of earlier lives, too.
@@ -406,6 +412,13 @@ void World::check_released(int node, const core::Tree& tree, const std::string& 
 }
 
 void World::answered(uint64_t client, const api::Response& response) {
+  api::Response stable = response;
+  stable.clear_tree();  // A map has no fixed order.
+  if (stable.has_status()) {
+    stable.mutable_status()->clear_software();
+    for (auto& node : *stable.mutable_status()->mutable_nodes()) node.clear_software();
+  }
+  add_to_digest(stable.SerializeAsString());
   if (on_answer) on_answer(client, response);
   auto it = asked_.find(client);
   if (it == asked_.end()) return;
@@ -447,11 +460,14 @@ void World::said(int node, const std::string& text) {
   say("n" + std::to_string(node) + " " + text);
 }
 
+void World::add_to_digest(std::string_view bytes) {
+  digest_ = (digest_ ^ std::hash<std::string_view>()(bytes)) * 1099511628211ULL;
+}
+
 void World::say(const std::string& text) {
   const int64_t at = (time_.now() - Instant{1'000'000'000'000}).us();
-  auto mix = [&](unsigned char c) { digest_ = (digest_ ^ c) * 1099511628211ULL; };
-  for (char c : text) mix(static_cast<unsigned char>(c));
-  for (int64_t t = at; t != 0; t >>= 8) mix(static_cast<unsigned char>(t));
+  add_to_digest(text);
+  add_to_digest({reinterpret_cast<const char*>(&at), sizeof at});
   if (on_trace) on_trace(text);
   if (config_.keep_log) log_.push_back(number(at) + " " + text);
   if (config_.live) fprintf(stderr, "%s %s\n", number(at).c_str(), text.c_str());

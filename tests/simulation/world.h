@@ -120,7 +120,7 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   Target* target(const std::string& name);  // "quorum", "1"…: a disk; null: there is none
   std::string describe() const;
   const std::vector<std::string>& log() const { return log_; }
-  uint64_t digest() const { return digest_; }  // of everything that was said, in order
+  uint64_t digest() const { return digest_; }  // of the trace, the updates and the answers, in order
   uint64_t acknowledged() const { return acknowledged_; }
 
  private:
@@ -229,6 +229,7 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   std::map<int, uint64_t> told_;           // by node: the newest update that it acknowledged, in any life
   std::map<std::string, uint64_t> acked_;  // key -> sequence
   std::map<std::string, Asked> commands_;
+  void add_to_digest(std::string_view bytes);
   uint64_t next_client_ = 1, next_update_ = 1, acknowledged_ = 0, digest_ = 14695981039346656037ULL;
   bool damaged_ = false;
   std::vector<std::string> log_;
