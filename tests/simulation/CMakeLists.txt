@@ -5,7 +5,7 @@ target_include_directories(holdfast_simulated_lun PUBLIC ${CMAKE_SOURCE_DIR}/tes
 holdfast_library(holdfast_simulation SOURCES scheduler.cc fibre.cc process.cc target.cc transport.cc nvme_host.cc network.cc uplinks.cc machine.cc
   write_gate.cc md_kernel.cc monitor.cc monitors.cc plugins.cc node_host.cc power_switch.cc checker.cc quorum_watch.cc conformance.cc cluster_image.cc client.cc world.cc plan.cc scenes.cc administrator.cc procedures.cc world_disasters.cc world_nvme.cc world_witnesses.cc witness_history.cc driver.cc history.cc scenario.cc diagram.cc LINK holdfast_simulated_lun holdfast_core holdfast_model holdfast_runtime holdfast_transport holdfast_quorum_disk holdfast_monitor_lib holdfast_monitor_sweep holdfast_disk holdfast_mirror holdfast_sdk_cxx Boost::context)
 add_executable(holdfast-sim main.cc daily_history.cc fencing_history.cc mirror_history.cc network_history.cc policy_history.cc policy_model.cc relations_history.cc relations_model.cc
-  script.cc script_generator.cc services.cc rule_available.cc rule_reachable.cc rule_undisturbed.cc rule_truthful.cc mixed_history.cc mixed_series.cc expected_failures.cc allocator.cc)
+  script.cc script_generator.cc services.cc rule_available.cc rule_promised.cc rule_reachable.cc rule_undisturbed.cc rule_truthful.cc mixed_history.cc mixed_series.cc expected_failures.cc allocator.cc)
 holdfast_compile_as(holdfast-sim LIGHT)
 set_target_properties(holdfast-sim PROPERTIES UNITY_BUILD OFF)  # allocator.cc replaces operator new
 target_link_libraries(holdfast-sim PRIVATE holdfast_simulation)

@@ -50,6 +50,8 @@ class Machine {
   uint64_t wall_offset_ms = 1'700'000'000'000ULL;
   std::set<std::string> cannot_start;               // resources that lack something on this machine
   std::set<std::string> cannot_stop;                // resources that only a power-off stops
+  std::set<std::string> failed_starts;              // of these resources, since a rule last took them
+  bool has_preflight = false;                       // The readiness checks find `cannot_start`.
   std::map<std::string, int> starts;                // by resource
   std::map<std::string, std::string> nvme_records;  // survive a power loss
   std::shared_ptr<MdKernel> md;                     // null until a mirror needs it

@@ -35,6 +35,7 @@ class MixedHistory final : public Driver {
       : Driver(config, "script", 0), script_(script), last_kind_(std::move(last_kind)) {}
 
   std::vector<Violation> violations;
+  const PromiseCounts& promise_counts() const { return promised_.counts; }
 
  private:
   struct Pending {
@@ -226,6 +227,7 @@ class MixedHistory final : public Driver {
     ++phase_.events;
     phase_.has_fault = phase_.has_fault || is_fault;
     phase_.preview.reset();
+    promised_.cancel();
     undisturbed_.causes.is_planned = false;
     undisturbed_.causes.stopping_node = 0;
     quiet_since_ = now();
@@ -436,13 +438,18 @@ class MixedHistory final : public Driver {
     };
     const Instant end = now() + rest_max;
     const auto is_waiting = [&] {
-      return is_sound() && now() < end && (available_.is_waiting() || reachable_.is_waiting());
+      return is_sound() && now() < end &&
+             (available_.is_waiting() || reachable_.is_waiting() || promised_.is_waiting());
     };
     bool rests = false;
     do {
       while (is_waiting()) run(tick);
       rests = run_until(is_quiet, quiet + reaction_max);
     } while (is_waiting());
+    promised_.check();
+    promised_.note_failed_starts([&](int node) {
+      return undisturbed_.causes.is_everywhere || undisturbed_.causes.nodes.contains(node);
+    });
     if (!rests) return check_membership();
     check_status();
     check_preview();
@@ -477,6 +484,7 @@ class MixedHistory final : public Driver {
           world_.machine(id).cannot_start.erase(name);
       }
     undisturbed_.forget_stops();
+    promised_.cancel();
     if (phase_.events != 0) phase_.has_fault = true;
     phase_.preview.reset();
   }
@@ -499,6 +507,7 @@ class MixedHistory final : public Driver {
   void pause_witness(int ms) {
     const auto devices = world_.witness_devices();
     if (devices.size() < 3 || now() < witness_returns_) return;
+    promised_.cancel();
     witness_returns_ = now() + Duration::milliseconds(ms) + Duration::seconds(5);
     (void)world_.act(fmt::format("freeze {} {}", devices[static_cast<size_t>(ms) % devices.size()], ms));
   }
@@ -536,12 +545,14 @@ class MixedHistory final : public Driver {
                                            "link-up",   "cannot-stop", "can-stop"};
     if (node < 1 || node > world_.nodes() || (!is_in(verb, stop_programs) && !is_in(verb, others)))
       return false;
+    const bool is_lone = phase_.events == 0 && !phase_.has_fault && has_quorum() && now() >= disturbed_until_;
     if (api::WhatIf event; verb == "power-off") {
       event.add_fail(fmt::format("n{}", node));
       begin_previewed_event(event, true);
     } else {
       begin_event(true);
     }
+    if (is_lone && (verb == "power-off" || verb == "panic")) promised_.record(node);
     UndisturbedRule::Causes& causes = undisturbed_.causes;
     if (is_in(verb, stop_programs)) causes.nodes.insert(node);
     if (is_in(verb, silence_node)) {
@@ -613,6 +624,12 @@ class MixedHistory final : public Driver {
   AvailableRule available_{world_, services_, undisturbed_, report_};
   ReachableRule reachable_{world_, services_, undisturbed_, report_};
   TruthfulRule truthful_{world_, services_, report_};
+  PromisedRule promised_{world_, services_,
+                         [this](api::Request request) {
+                           const int member = world_.any_member();
+                           return member == 0 ? std::nullopt : query(member, std::move(request));
+                         },
+                         report_};
   Administrator administrator_{world_};
   Phase phase_;
   std::vector<std::string> kinds_;
@@ -639,7 +656,7 @@ MixedOutcome play(const Script& script, bool keep_log, const std::string& last_k
   WorldConfig config = world_of(script);
   config.keep_log = keep_log;
   MixedHistory history(script, config, last_kind);
-  MixedOutcome result{history.play(), std::move(history.violations)};
+  MixedOutcome result{history.play(), std::move(history.violations), history.promise_counts()};
   if (const std::string& failure = result.outcome.failure;
       !failure.empty() && result.find(last_kind) == nullptr)
     result.violations.push_back(

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "simulation/driver.h"
+#include "simulation/rule_promised.h"
 #include "simulation/script.h"
 
 namespace holdfast::sim {
@@ -18,6 +19,7 @@ struct MixedOutcome {
   Outcome outcome;
   // The first violation of each kind, in order. A broken invariant is the last entry.
   std::vector<Violation> violations;
+  PromiseCounts promises;
 
   const Violation* find(const std::string& kind) const;
 };

@@ -9,6 +9,9 @@ Outcome MixedSeries::play(Script script, bool keep_log) {
   if (keep_log) fmt::print("{}", to_text(script_));
   MixedOutcome result = sim::play(script_, keep_log);
   failure_ = {};
+  promises_.promised += result.promises.promised;
+  promises_.refused += result.promises.refused;
+  promises_.false_alarms += result.promises.false_alarms;
   for (const Violation& violation : result.violations) {
     ++counts_.try_emplace(violation.kind, Count{0, script_.seed}).first->second.histories;
     if (failure_.text.empty() && !expected_.contains(violation.kind)) failure_ = violation;
@@ -28,6 +31,9 @@ void MixedSeries::print_failure(bool shrinks) {
 }
 
 void MixedSeries::print_counts() const {
+  if (promises_.promised + promises_.refused != 0)
+    fmt::print("Services that lost their owner: {} promised, {} refused, {} of these survived\n",
+               promises_.promised, promises_.refused, promises_.false_alarms);
   for (const auto& [kind, count] : counts_)
     fmt::print("{:6} {} {} (first seed {})\n", count.histories,
                expected_.contains(kind) ? "expected" : "FAILED  ", kind, count.first_seed);

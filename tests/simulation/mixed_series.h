@@ -28,6 +28,7 @@ class MixedSeries {
   const std::set<std::string> expected_;
   std::map<std::string, Count> counts_;
   std::set<std::string> printed_;
+  PromiseCounts promises_;
   Script script_;
   Violation failure_;
 };

@@ -79,7 +79,10 @@ class Simulated : public sdk::Instance {
     operate();
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
     if (happens(monitor_.faults().fail_permille)) return fail(ErrorCode::io, "it broke");
-    if (machine().cannot_start.contains(name_)) return fail(ErrorCode::not_found, "a file is missing");
+    if (machine().cannot_start.contains(name_)) {
+      machine().failed_starts.insert(name_);
+      return fail(ErrorCode::not_found, "a file is missing");
+    }
     ++machine().starts[name_];
     return {};
   }

@@ -62,6 +62,10 @@ class Generator {
         rest();
     }
     add("rest 2000");
+    // The state that the history has left tests the promises.
+    const int victim = any_node();
+    add("power-off", victim);
+    add("rest 2000");
     add("finish");
     return std::move(script_);
   }
@@ -172,7 +176,10 @@ class Generator {
     if (uses(Feature::failback, 60))
       settings += fmt::format(" AutoFailbackType=1 PreferredOwners=n{}", any_node());
     if (uses(Feature::thresholds, 50)) settings += fmt::format(" FailoverThreshold={}", one_of({0, 0, 1, 3}));
-    if (uses(Feature::priorities, 60)) settings += fmt::format(" Priority={}", 1000 + below(2000));
+    if (uses(Feature::priorities, 60)) {
+      const int priority = 1000 + below(2000);
+      settings += fmt::format(" Priority={}", priority % 8 == 0 ? 0 : priority);
+    }
     if (has("clients") && random_.chance(50)) settings += " HealthProgram=/bin/check HealthInterval=1";
     return settings;
   }
