@@ -2,7 +2,7 @@
 holdfast_library(holdfast_codes DIRECTORIES codes health LINK holdfast_proto)
 holdfast_library(holdfast_database DIRECTORIES database LINK holdfast_codes)
 holdfast_library(holdfast_properties DIRECTORIES properties LINK holdfast_database)
-holdfast_library(holdfast_state DIRECTORIES relations state mirror quorum schema time fencing LINK holdfast_properties)
+holdfast_library(holdfast_state DIRECTORIES relations state condition mirror quorum schema time fencing LINK holdfast_properties)
 holdfast_library(holdfast_model DIRECTORIES lun configuration LINK holdfast_state)
 
 holdfast_test(database_test DIRECTORIES database/tests codes/tests LINK holdfast_state)

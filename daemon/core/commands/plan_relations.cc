@@ -261,7 +261,7 @@ void Planner::note_displaced(const Situation& now, const std::string& group, Nod
 void Planner::note_moves(const Situation& now, const std::map<std::string, NodeId>& destinations) {
   std::vector<std::pair<std::string, NodeId>> arriving;
   for (const auto& [group, to] : destinations) {
-    if (failover::takes_room(tree_, group, context_.members)) arriving.emplace_back(group, to);
+    if (now.conditions().takes_room(group)) arriving.emplace_back(group, to);
     for (const auto& follower : now.relations().of(group).followers)
       if (note_stopped(follower, true)) arriving.emplace_back(follower, to);
   }

@@ -42,7 +42,7 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
   RETURN_IF_ERROR(check_can_stop(resources));
   // A request would stay until the next start, and keep a failure of that start from moving the group.
   const bool stays_stopped = failover::is_stopped(tree_, tree_.resources_of(group), context_.members) &&
-                             (failover::is_blocked(tree_, group, context_.members) ||
+                             (failover::Conditions(tree_, context_.members).required_down(group) ||
                               !lasting_stop_cause(tree_, group, context_.members).empty());
   for (const auto& name : resources)
     if (is_in(physical_disk::Device.name, tree_.get(resource_path(name), resource::PendingChanges)))

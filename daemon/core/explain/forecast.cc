@@ -104,7 +104,8 @@ class ImaginedCluster {
              !related.stop_cause(other.name).empty();
     };
     return std::ranges::any_of(related.stoppable_dependents(group), stops_first) &&
-           related.will_stop(group.name) && !related.stops_unplanned(group) && !related.lacks_required(group);
+           related.will_stop(group.name) && !related.stops_unplanned(group) &&
+           !related.conditions().is_required_interrupted(group);
   }
 
   // Acts as the executors would without any failure.

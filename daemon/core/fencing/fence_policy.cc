@@ -42,23 +42,20 @@ bool unit_has_other_node(const Tree& tree, const PlacementSnapshot& snapshot, co
 // The required groups must be wanted online. The fence also takes them down, so they need another node too.
 bool could_run_elsewhere(const Tree& tree, NodeSet members, const PlacementSnapshot& snapshot,
                          const std::string& group, NodeId node) {
-  std::set<std::string> seen{group};
-  for (std::vector<std::string> open{group}; !open.empty();) {
-    const std::string name = open.back();
-    open.pop_back();
-    const Tree::Key& key = tree.key(group_path(name));
+  using Visit = failover::Conditions::Visit;
+  const failover::Conditions conditions(tree, members);
+  return !conditions.walk_required(group, [&](const std::string& name) {
     const auto facts = failover::read_group(tree, name);
     const bool keeps_owner = facts.owner != node && members.contains(facts.owner);
-    const bool stays_down = keeps_owner ? failover::stays_down(tree, name, members)
-                                        : facts.failed && !(facts.stuck() && facts.owner == node);
-    if ((name != group && stays_down) || !failover::wanted_online(tree, facts, tree.resources_of(name)) ||
-        ((name == group || key.get(group::Owner) == node.value) &&
-         !unit_has_other_node(tree, snapshot, name, node)))
-      return false;
-    for (const auto& required : key.get(group::Requires))
-      if (seen.insert(required).second) open.push_back(required);
-  }
-  return true;
+    const bool is_down = keeps_owner ? conditions.of(name).down.has_value()
+                                     : facts.failed && !(facts.stuck() && facts.owner == node);
+    const bool has_no_node =
+        (name == group || facts.owner == node) && !unit_has_other_node(tree, snapshot, name, node);
+    return (name != group && is_down) || !failover::wanted_online(tree, facts, tree.resources_of(name)) ||
+                   has_no_node
+               ? Visit::stop
+               : Visit::descend;
+  });
 }
 
 bool is_blocked_by(const Tree& tree, const failover::GroupFacts& group, NodeId node, bool is_member) {

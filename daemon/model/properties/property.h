@@ -42,6 +42,7 @@ struct TypeTraits {
   bool starts_first = false;        // mostly waits while it starts, so it goes ahead in the start queue
   bool needs_stop_command = false;  // killing its processes may not stop it
   bool provides_no_files = false;   // files that are missing on a standby cannot come from it
+  bool is_address = false;          // only leads clients to the other resources, and serves nothing itself
   bool precedes_address = false;    // clients get errors if they reach the node while it is offline
   // It cannot start without a dependency of one of these types, separated by commas, or the property
   // `unless`.

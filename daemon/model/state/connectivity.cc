@@ -10,7 +10,6 @@ namespace holdfast::core {
 namespace {
 
 constexpr size_t report_bytes_max = 32 << 10;  // a value has 64 KiB
-constexpr uint64_t restart_and_fail_over = 2;
 
 void set_list(const Tree& tree, const std::string& path, ListField field, std::vector<std::string> items,
               Edit* edit) {
@@ -24,8 +23,9 @@ void set_list(const Tree& tree, const std::string& path, ListField field, std::v
 void add_address_check(const Tree& tree, const std::string& group, const std::string& name,
                        ConnectivityChecks* checks) {
   const Tree::Key& parameters = tree.key(parameters_path(name));
-  const bool needs_carrier = parameters.get(ip_address::FailOnCarrierLoss) &&
-                             tree.get(resource_path(name), resource::RestartAction) == restart_and_fail_over;
+  const bool needs_carrier =
+      parameters.get(ip_address::FailOnCarrierLoss) &&
+      failover::read_resource(tree, name).restart_action == failover::RestartAction::restart_and_fail_over;
   auto hosts = parameters.get(ip_address::ProbeHosts);
   if ((needs_carrier || !hosts.empty()) && !failover::is_unproven(tree, name))
     checks->addresses.push_back({group, name, std::move(hosts), needs_carrier});

@@ -48,7 +48,7 @@ ResourceFacts read_resource(const Tree& tree, const std::string& resource) {
   facts.dependencies = providers_named(dependencies);
   if (key.find(resource::PersistentState)) facts.persistent = key.get(resource::PersistentState);
   facts.maintenance = key.get(resource::Maintenance);
-  facts.restart_action = key.get(resource::RestartAction);
+  facts.restart_action = static_cast<RestartAction>(key.get(resource::RestartAction));
   facts.restart_threshold = key.get(resource::RestartThreshold);
   facts.key_offset = key.get(resource::KeyOffset);
   facts.restart_period = ms(key.get(resource::RestartPeriod));

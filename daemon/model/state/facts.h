@@ -17,6 +17,9 @@
 
 namespace holdfast::core::failover {
 
+// The values of the property RestartAction.
+enum class RestartAction : uint8_t { none = 0, restart = 1, restart_and_fail_over = 2 };
+
 struct ResourceFacts {
   std::string name;
   std::string group;
@@ -28,7 +31,7 @@ struct ResourceFacts {
   bool maintenance = false;
   uint64_t restart_request = 0;  // see supervised.h
   uint64_t key_offset = 0;       // added to the group's generation in the keys of its disk
-  uint64_t restart_action = 2;   // 0 DontRestart, 1 RestartNoNotify, 2 RestartNotify
+  RestartAction restart_action = RestartAction::restart_and_fail_over;
   uint64_t restart_threshold = 3;
   Duration restart_period;
   Duration restart_delay;

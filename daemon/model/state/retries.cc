@@ -7,7 +7,8 @@
 namespace holdfast::core::failover {
 
 std::optional<Duration> retry_pause(const ResourceFacts& resource, uint64_t retries) {
-  if (resource.restart_action == 0 || resource.retry_period_ms == infinite) return std::nullopt;
+  if (resource.restart_action == RestartAction::none || resource.retry_period_ms == infinite)
+    return std::nullopt;
   const Duration period = Duration::milliseconds(
       static_cast<int64_t>(resource.retry_period_ms.value_or(resource::RetryPeriodOnFailure.fallback)));
   if (resource.retry_period_ms) return period;

@@ -42,7 +42,8 @@ uint64_t restart_request(const Tree& tree, const Tree::Key& resource) {
 bool failure_moves_group(const Tree& tree, const GroupFacts& group, const ResourceFacts& resource) {
   if (is_kept_down(tree, group, resource.name) || !group.repair.empty() || resource.restart_request != 0)
     return false;
-  if (resource.restart_action == 2 && !is_unproven(tree, resource.name)) return true;
+  if (resource.restart_action == RestartAction::restart_and_fail_over && !is_unproven(tree, resource.name))
+    return true;
   // A planned move goes back for each resource that ran before it, even for a new one.
   return !group.return_to.is_none() &&
          tree.get(resource_path(resource.name), resource::Unproven) != group.generation &&

@@ -1,5 +1,5 @@
 // Traits and properties of this type. See model/properties/rows.inc.
-TYPE(ip_address, "ip-address", .starts_first = true)
+TYPE(ip_address, "ip-address", .starts_first = true, .is_address = true)
 TEXT(ip_address, Address, "", "IPv4 or IPv6 address. A suffix such as /24 sets PrefixLength, and %eth0 sets Network", .must().identifies(Uniqueness::cluster, NameForm::address))
 TEXT(ip_address, SubnetMask, "", "IPv4 subnet mask, such as 255.255.255.0. Alternative to PrefixLength")
 NUMBER(ip_address, PrefixLength, 0, "Prefix length. If unset, that of the node's matching subnet, or else 24 (IPv4) or 64 (IPv6)", .none().range(1, 128).in("bit"))

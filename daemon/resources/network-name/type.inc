@@ -1,5 +1,5 @@
 // Traits and properties of this type. See model/properties/rows.inc.
-TYPE(network_name, "network-name", .needs = "ip-address")
+TYPE(network_name, "network-name", .is_address = true, .needs = "ip-address")
 TEXT(network_name, Name, "", "Fully qualified DNS name, such as db.example.com", .must().identifies(Uniqueness::advisory))
 TEXT(network_name, DnsServer, "", "DNS server that accepts updates. If empty, the primary server of the zone")
 TEXT(network_name, DnsZone, "", "DNS zone of the name. Detected if empty")

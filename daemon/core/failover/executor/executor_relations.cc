@@ -34,7 +34,8 @@ bool Executor::stops_for_relation(const GroupRun& run) {
   for (size_t i = 0; i < run.locals.size(); ++i)
     is_exempt = is_exempt || (run.resources[i].maintenance && active(*run.locals[i]));
   const bool has_cause = !is_exempt && !relation_state().stop_cause(group.name).empty();
-  const bool begins = has_cause && (!run.awaits_dependents || relation_state().lacks_required(group));
+  const bool begins =
+      has_cause && (!run.awaits_dependents || relation_state().conditions().is_required_interrupted(group));
   bool stops = has_cause;
   for (Local* local : run.locals) {
     local->start.is_revoked = !is_exempt && active(*local) && (begins || local->start.is_revoked);

@@ -84,7 +84,7 @@ bool Executor::awaits_measurement(const failover::ResourceFacts& resource, Local
   }
   state.is_measuring = false;
   const auto full = std::ranges::find_if(filesystems, [&](const auto& name) { return is_full(name); });
-  if (full == filesystems.end() || resource.restart_action == 0) {
+  if (full == filesystems.end() || resource.restart_action == failover::RestartAction::none) {
     state = {};
   } else {
     state.filesystem = *full;

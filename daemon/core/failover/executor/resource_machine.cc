@@ -306,11 +306,12 @@ void ResourceMachine::count_failure(const ResourceFacts& facts, Blame blame, Ins
   std::erase_if(failures_, [&](Instant at) { return now - at > facts.restart_period; });
   if (blame == Blame::maintenance) {
     state_ = FailedInMaintenance{};
-  } else if (blame == Blame::storage && facts.restart_action != 0) {
+  } else if (blame == Blame::storage && facts.restart_action != failover::RestartAction::none) {
     state_ = Restarting{now + std::max(facts.restart_delay, storage_recheck_after)};
   } else {
     failures_.push_back(now);
-    const bool restarts = facts.restart_action != 0 && failures_.size() <= facts.restart_threshold;
+    const bool restarts =
+        facts.restart_action != failover::RestartAction::none && failures_.size() <= facts.restart_threshold;
     state_ = restarts ? State(Restarting{now + facts.restart_delay}) : State(Exhausted{});
   }
 }

@@ -94,7 +94,7 @@ std::string follower_problem(const Situation& now, const Move& move, const Group
     return fmt::format("group '{}' cannot move now (SameNodeAs)", leader.name);
   if (failover::has_run(now.tree, move.group)) return {};
   const auto is_disturbed = [&](const std::string& name) {
-    return name != move.group && failover::takes_room(now.tree, name, now.members);
+    return name != move.group && now.conditions().takes_room(name);
   };
   if (std::ranges::none_of(now.relations().unit_of(leader.name), is_disturbed)) return {};
   return fmt::format("group '{}' has never been online, so it does not move group '{}' (SameNodeAs)",
@@ -300,24 +300,27 @@ std::string lasting_stop_cause(const Tree& tree, const std::string& group, NodeS
   if (!failover::has_relations(key) && key.find(group::AntiAffinityClassNames) == nullptr) return {};
   const Situation now({tree, members, wall_ms});
   failover::RelationState state(tree, now.relations(), members, wall_ms);
-  std::set<std::string> seen{group};
-  for (std::vector<std::string> open{group}; !open.empty();) {
-    const GroupFacts facts = failover::read_group(tree, open.back());
-    open.pop_back();
-    if (facts.name != group && !failover::should_run(tree, facts.name)) return state.stop_cause(group);
-    if (!members.contains(facts.owner) || facts.moving()) continue;
-    std::string ban = now.snapshot().relation_fitness(facts.name, facts.owner).text();
-    if (ban.empty()) ban = start_ban(now, facts, tree.resources_of(facts.name));
-    if (!ban.empty() && !admit(now, {relation, facts.name, NodeSet::of(facts.owner)}) &&
-        (now.relations().of(facts.name).leader.empty() || !admit(now, {follower_room, facts.name}))) {
-      const std::string& cause = state.stop_cause(group);
-      return cause.empty() ? fmt::format("node '{}' {}", node_name(tree, facts.owner), ban) : cause;
+  using Visit = failover::Conditions::Visit;
+  std::string cause;
+  now.conditions().walk_required(group, [&](const std::string& name) {
+    if (name != group && failover::is_parallel(tree, name)) return Visit::skip;
+    if (name != group && !now.conditions().of(name).should_run()) {
+      cause = state.stop_cause(group);
+      return Visit::stop;
     }
-    if (state.stop_cause(facts.name).empty()) continue;
-    for (const auto& other : tree.get(group_path(facts.name), group::Requires))
-      if (!failover::is_parallel(tree, other) && seen.insert(other).second) open.push_back(other);
-  }
-  return {};
+    const GroupFacts facts = failover::read_group(tree, name);
+    if (!members.contains(facts.owner) || facts.moving()) return Visit::skip;
+    std::string ban = now.snapshot().relation_fitness(name, facts.owner).text();
+    if (ban.empty()) ban = start_ban(now, facts, tree.resources_of(name));
+    if (!ban.empty() && !admit(now, {relation, name, NodeSet::of(facts.owner)}) &&
+        (now.relations().of(name).leader.empty() || !admit(now, {follower_room, name}))) {
+      cause = state.stop_cause(group);
+      if (cause.empty()) cause = fmt::format("node '{}' {}", node_name(tree, facts.owner), ban);
+      return Visit::stop;
+    }
+    return state.stop_cause(name).empty() ? Visit::skip : Visit::descend;
+  });
+  return cause;
 }
 
 }  // namespace holdfast::core

@@ -15,9 +15,8 @@ NodeId PlacementSnapshot::node_of(const std::string& group) const {
 }
 
 std::string PlacementSnapshot::first_on(const std::vector<std::string>& groups, NodeId node) const {
-  const auto found = std::ranges::find_if(groups, [&](const auto& group) {
-    return node_of(group) == node && failover::takes_room(tree_, group, members_);
-  });
+  const auto found = std::ranges::find_if(
+      groups, [&](const auto& group) { return node_of(group) == node && conditions_.takes_room(group); });
   return found == groups.end() ? "" : *found;
 }
 
@@ -48,7 +47,7 @@ Fitness PlacementSnapshot::fitness_beside_others(const std::string& group, NodeI
   const failover::GroupLinks& links = relations_.of(group);
   // A leader that has lost its node, and will not start anywhere, needs a new node only for its followers.
   const auto has_no_instance = [&](const std::string& name) {
-    return failover::is_parallel(tree_, name) && failover::stays_down(tree_, name, members_);
+    return failover::is_parallel(tree_, name) && conditions_.of(name).down.has_value();
   };
   if (!links.followers.empty() && node_of(group).is_none() &&
       (!failover::wanted_online(tree_, failover::read_group(tree_, group), tree_.resources_of(group)) ||

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/failover/placement/placement.h"
+#include "model/condition/group_condition.h"
 #include "model/database/tree.h"
 #include "model/relations/relations.h"
 #include "model/state/connectivity.h"
@@ -86,6 +87,7 @@ class PlacementSnapshot {
   const Tree& tree_;
   NodeSet members_;
   failover::Relations relations_;
+  failover::Conditions conditions_{tree_, members_};
   mutable std::map<std::pair<std::string, NodeId>, std::string> missing_instances_;  // a cache
   uint64_t wall_ms_;
   std::vector<CandidateNode> nodes_;                        // The facts that do not depend on the group.

@@ -5,7 +5,6 @@
 #include "core/failover/placement/admission.h"
 #include "model/codes/codes.h"
 #include "model/fencing/resets.h"
-#include "model/relations/dependency_graph.h"
 #include "model/relations/parallel.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
@@ -22,22 +21,10 @@ namespace {
 constexpr uint64_t level_of_unit_rules = 5;
 constexpr uint64_t hour_ms = 3'600'000;
 
-bool is_about_to_stop(const Tree& tree, const GroupFacts& group, NodeSet members, uint64_t wall_ms) {
-  const Tree::Key& owner = tree.key(node_path(group.owner));
-  if (stops_its_groups(tree, group.owner)) return true;
-  if (group.maintenance || !members.contains(group.owner)) return false;
-  if (group.moving() || group.failover_wanted()) return true;
-  if (!owner.get(node::Draining) || !group.move_failed_on.empty()) return false;
-  return static_cast<bool>(
-      admit(Situation({tree, members, wall_ms}), {MoveKind::drain, group.name, NodeSet::of(group.owner)}));
-}
-
-bool are_needs_met(const Tree& tree, const std::string& resource, const std::set<std::string>& providers) {
-  return std::ranges::all_of(
-      tree.get(resource_path(resource), resource::Dependencies), [&](const auto& need) {
-        return std::ranges::any_of(alternatives(need),
-                                   [&](const auto& name) { return providers.contains(name); });
-      });
+bool is_drained_away(const Tree& tree, const GroupFacts& group, NodeSet members, uint64_t wall_ms) {
+  return !group.maintenance && members.contains(group.owner) && group.move_failed_on.empty() &&
+         tree.get(node_path(group.owner), node::Draining) &&
+         admit(Situation({tree, members, wall_ms}), {MoveKind::drain, group.name, NodeSet::of(group.owner)});
 }
 
 std::string cause_of_move(const Tree& tree, const GroupFacts& group) {
@@ -77,57 +64,6 @@ std::optional<Duration> next_veto_check(const Tree& tree, const std::vector<std:
         first_end = std::min(first_end, said.get(feedback::Until));
     });
   return first_end == UINT64_MAX ? std::nullopt : std::optional(until_wall_time(first_end, wall_ms));
-}
-
-bool should_run(const Tree& tree, const std::string& group) {
-  const GroupFacts facts = read_group(tree, group);
-  return !facts.failed && !wanted_resources(tree, facts).empty();
-}
-
-bool is_running(const Tree& tree, const std::string& group, NodeSet members) {
-  return std::ranges::any_of(tree.resources_of(group), [&](const std::string& name) {
-    return !is_in(resource_state(tree, name, members),
-                  std::array{ResourceState::offline, ResourceState::failed});
-  });
-}
-
-bool stays_down(const Tree& tree, const std::string& group, NodeSet members) {
-  if (is_parallel(tree, group)) {
-    for (const NodeId node : members)
-      if (!stays_down(tree, instance_name(tree, group, node), members)) return false;
-    return true;
-  }
-  const GroupFacts facts = read_group(tree, group);
-  const auto has_failed_alone = [&](const std::string& name) {
-    const ResourceFacts resource = read_resource(tree, name);
-    return resource_state(tree, name, members) == ResourceState::failed && !resource.maintenance &&
-           resource.restart_action != 2 && !is_unproven(tree, name) && !is_missing_half(tree, name);
-  };
-  const auto wanted = wanted_resources(tree, facts);
-  return facts.failed || wanted.empty() ||
-         (!members.contains(facts.owner) && !in_maintenance(tree, facts.owner)) ||
-         std::ranges::any_of(wanted, has_failed_alone);
-}
-
-bool is_blocked(const Tree& tree, const std::string& group, NodeSet members) {
-  std::set<std::string> seen;
-  for (std::vector<std::string> open{group}; !open.empty();) {
-    const auto required = tree.get(group_path(open.back()), group::Requires);
-    open.pop_back();
-    for (const auto& name : required) {
-      if (!seen.insert(name).second) continue;
-      if (stays_down(tree, name, members)) return true;
-      open.push_back(name);
-    }
-  }
-  return false;
-}
-
-bool takes_room(const Tree& tree, const std::string& group, NodeSet members) {
-  const GroupFacts facts = read_group(tree, group);
-  return facts.failed || facts.maintenance || is_blocked(tree, group, members)
-             ? is_running(tree, group, members)
-             : !wanted_resources(tree, facts).empty();
 }
 
 // An owner of an earlier release would retry a Failed group beside a group of its class.
@@ -206,19 +142,6 @@ bool runs_as_wanted(const Tree& tree, const GroupFacts& group, NodeSet members, 
   return !running.empty();
 }
 
-std::vector<std::string> wanted_resources(const Tree& tree, const GroupFacts& group) {
-  const auto names = tree.resources_of(group.name);
-  const auto needs_of = [&](size_t i) { return tree.get(resource_path(names[i]), resource::Dependencies); };
-  const DependencyGraph graph(names, [&](size_t i) { return providers_named(needs_of(i)); });
-  std::set<std::string> found;
-  std::vector<std::string> ordered;
-  for (const size_t i : graph.providers_first)
-    if (tree.number(resource_path(names[i]), resource::PersistentState, group.persistent ? 1 : 0) != 0 &&
-        are_needs_met(tree, names[i], found))
-      found.insert(ordered.emplace_back(names[i]));
-  return ordered;
-}
-
 std::string awaited_group(const Tree& tree, const GroupFacts& group, NodeSet members, NodeSet arriving,
                           uint64_t wall_ms) {
   for (const auto& dependency : group.dependencies) {
@@ -227,7 +150,7 @@ std::string awaited_group(const Tree& tree, const GroupFacts& group, NodeSet mem
     if (!other.exists) continue;
     if (!runs_as_wanted(tree, other, members, wall_ms)) return name;
     if ((arriving.contains(other.owner) && !in_maintenance(tree, other.owner)) ||
-        is_about_to_stop(tree, other, members, wall_ms))
+        leaves_owner(tree, other, members) || is_drained_away(tree, other, members, wall_ms))
       return name;
   }
   return {};

@@ -3,7 +3,7 @@
 
 #include "core/failover/placement/failover_host.h"
 #include "core/failover/placement/placement.h"
-#include "model/state/facts.h"
+#include "model/condition/group_condition.h"
 
 namespace holdfast::core::failover {
 
@@ -20,19 +20,7 @@ bool is_quarantined(const Tree& tree, NodeId node, uint64_t wall_ms);
 
 bool is_stopped(const Tree& tree, const std::vector<std::string>& resources, NodeSet members);
 
-// The resources that are wanted online together with everything that they need, providers first.
-std::vector<std::string> wanted_resources(const Tree& tree, const GroupFacts& group);
-// True if the group has resources that should run, and has not failed.
-bool should_run(const Tree& tree, const std::string& group);
-// True if a resource of the group is online, or starts or stops.
-bool is_running(const Tree& tree, const std::string& group, NodeSet members);
-// True if the group, or each of its instances, is offline on purpose, has failed or has no node.
-bool stays_down(const Tree& tree, const std::string& group, NodeSet members);
-// True if the group requires such a group, also indirectly.
-bool is_blocked(const Tree& tree, const std::string& group, NodeSet members);
-// True if the group should run. A group that has failed, is blocked or is in maintenance counts while it is running.
-bool takes_room(const Tree& tree, const std::string& group, NodeSet members);
-// Like takes_room(), for anti-affinity classes. A group also counts until it has stopped.
+// Like Conditions::takes_room(), for anti-affinity classes. A group also counts until it has stopped.
 bool excludes_classmates(const Tree& tree, const std::string& group, NodeSet members);
 // True if the follower has ever been online.
 bool has_run(const Tree& tree, const std::string& follower);

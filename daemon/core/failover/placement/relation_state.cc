@@ -3,11 +3,9 @@
 #include <algorithm>
 
 #include "core/failover/placement/policy.h"
-#include "model/fencing/resets.h"
 #include "model/relations/parallel.h"
 #include "model/state/group_state.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core::failover {
@@ -31,48 +29,21 @@ NodeId RelationState::destination(const std::string& group) const {
 }
 
 bool RelationState::occupies(const std::string& group, NodeId node) const {
-  return destination(group) == node && takes_room(tree_, group, members_);
-}
-
-// Unlike runs_as_wanted(), this stays true while an administrator adds or starts another resource.
-bool RelationState::serves(const GroupFacts& group) const {
-  if (!members_.contains(group.owner) && !in_maintenance(tree_, group.owner)) return false;
-  if (group.maintenance) return true;
-  if (group.failed) return false;
-  bool any_online = false;
-  for (const auto& name : wanted_resources(tree_, group)) {
-    const Tree::Key& key = tree_.key(resource_path(name));
-    const ResourceState state = resource_state(tree_, name, members_);
-    const bool restarts =
-        key.get(resource::StateGeneration) == group.generation && key.get(resource::Restarts) != 0;
-    if (state == ResourceState::online || key.get(resource::Maintenance))
-      any_online = true;
-    else if ((state == ResourceState::failed || state == ResourceState::offline_pending || restarts) &&
-             !is_unproven(tree_, name) && !is_missing_half(tree_, name))
-      return false;
-  }
-  return any_online;
-}
-
-bool RelationState::lacks_required(const GroupFacts& group) const {
-  return std::ranges::any_of(tree_.get(group_path(group.name), group::Requires),
-                             [&](const std::string& name) {
-                               const GroupFacts other = read_group(tree_, group_on(tree_, name, group.owner));
-                               return !serves(other) && (other.failed || should_run(tree_, other.name));
-                             });
+  return destination(group) == node && conditions_.takes_room(group);
 }
 
 bool RelationState::will_stop(const std::string& group) {
   const GroupFacts facts = read_group(tree_, group);
-  if (stops_its_groups(tree_, facts.owner)) return true;
+  if (leaves_owner(tree_, facts, members_)) return true;
   if (facts.maintenance || !members_.contains(facts.owner)) return false;
-  if (facts.moving() || facts.released() || facts.failover_wanted()) return true;
+  if (facts.released()) return true;
   const auto wanted = wanted_resources(tree_, facts);
   const auto restarts = [&](const std::string& name) {
     const Tree::Key& key = tree_.key(resource_path(name));
     const uint64_t request = restart_request(tree_, key);
-    return request != 0 && request != key.get(resource::RestartDone) && !is_unproven(tree_, name) &&
-           resource_state(tree_, name, members_) != ResourceState::offline && !is_missing_half(tree_, name);
+    if (request == 0 || request == key.get(resource::RestartDone)) return false;
+    const ResourceCondition resource = condition_of(tree_, facts, name, members_);
+    return resource.run != Run::offline && !resource.is_excused;
   };
   return wanted.empty() || std::ranges::any_of(wanted, restarts) ||
          (!stop_cause(group).empty() && running_in_maintenance(tree_, tree_.resources_of(group)).empty());
@@ -83,7 +54,7 @@ const std::string& RelationState::outage_of(const std::string& group) {
   const auto [known, is_new] = outages_.try_emplace(group);
   if (!is_new) return known->second;
   const GroupFacts facts = read_group(tree_, group);
-  const bool serving = serves(facts);
+  const bool serving = conditions_.of(group).serves;
   if (serving && !will_stop(group)) return known->second;
   return known->second = !facts.exists               ? "does not exist"
                          : facts.failed              ? "has failed"

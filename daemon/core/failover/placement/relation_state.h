@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "model/condition/group_condition.h"
 #include "model/relations/relations.h"
-#include "model/state/facts.h"
 
 namespace holdfast::core::failover {
 
@@ -23,12 +23,11 @@ class RelationState {
   RelationState(const Tree& tree, const Relations& relations, NodeSet members, uint64_t wall_ms)
       : tree_(tree), relations_(relations), members_(members), wall_ms_(wall_ms) {}
 
+  const Conditions& conditions() const { return conditions_; }
   // Returns why the group must not run on its owner, or an empty string.
   const std::string& stop_cause(const std::string& group);
   // Like stop_cause(), but a stopped group also waits until each required group is completely online.
   std::string start_problem(const std::string& group, NodeSet arriving = {});
-  // True if a required group is down already, and not only about to stop.
-  bool lacks_required(const GroupFacts& group) const;
   // True if the owner is about to stop or restart the group. Its dependents then stop.
   bool will_stop(const std::string& group);
   // True if the group stops because of a failure, and so must not wait for its dependents.
@@ -42,13 +41,13 @@ class RelationState {
   std::string find_stop_cause(const GroupFacts& group);
   NodeId destination(const std::string& group) const;
   bool occupies(const std::string& group, NodeId node) const;
-  bool serves(const GroupFacts& group) const;
   const std::string& outage_of(const std::string& group);
 
   const Tree& tree_;
   const Relations& relations_;
   NodeSet members_;
   uint64_t wall_ms_;
+  Conditions conditions_{tree_, members_};
   std::map<std::string, std::string> stop_causes_, outages_;  // by group
 };
 

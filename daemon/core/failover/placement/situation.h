@@ -33,6 +33,7 @@ class Situation : public ClusterContext {
   const failover::Relations& relations() const {
     return relations_ != nullptr ? *relations_ : snapshot().relations();
   }
+  const failover::Conditions& conditions() const { return conditions_; }
   const PlacementSnapshot& snapshot() const {
     if (snapshot_) return *snapshot_;
     snapshot_.emplace(tree, members, wall_ms, load_of);
@@ -48,6 +49,7 @@ class Situation : public ClusterContext {
  private:
   const failover::Relations* relations_;
   std::map<std::string, NodeId> uncommitted_;
+  failover::Conditions conditions_{tree, members};
   mutable std::optional<PlacementSnapshot> snapshot_;
 };
 

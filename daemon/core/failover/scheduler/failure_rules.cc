@@ -8,8 +8,6 @@
 #include "model/properties/bounds.h"
 #include "model/state/group_state.h"
 #include "model/state/retries.h"
-#include "model/state/storage_stack.h"
-#include "model/state/supervised.h"
 #include "model/time/wall_time.h"
 
 namespace holdfast::core::rules {
@@ -60,22 +58,18 @@ bool other_member_runs(const Subject& s) {
   });
 }
 
-// True if the resource is online, and is more than storage or an address.
-bool serves(const Subject& s, const std::string& resource) {
-  const std::string type = s.tree.get(resource_path(resource), resource::Type);
-  return resource_state(s.tree, resource) == ResourceState::online && !failover::is_storage(type) &&
-         type != ip_address::type_name && type != network_name::type_name;
-}
-
 // True if a move would interrupt a service of this group, or another group that this follower takes along.
 bool still_serves(const Subject& s) {
-  return std::ranges::any_of(s.resources, [&](const std::string& name) { return serves(s, name); }) ||
+  return std::ranges::any_of(s.resources,
+                             [&](const std::string& name) {
+                               return failover::condition_of(s.tree, s.group, name, s.now.members).serves();
+                             }) ||
          (!s.links.leader.empty() && other_member_runs(s));
 }
 
 // A move restarts this wait. It has not begun while a required group is down.
 bool waits_for_dependencies(const Subject& s, const std::string& name) {
-  return failover::should_run(s.tree, name) && !failover::is_blocked(s.tree, name, s.now.members) &&
+  return failover::should_run(s.tree, name) && !s.now.conditions().required_down(name) &&
          !failover::awaited_group(s.tree, failover::read_group(s.tree, name), s.now.members, {},
                                   s.now.wall_ms)
               .empty();
@@ -163,9 +157,11 @@ NodeSet tried_nodes_of_rivals(const Subject& s) {
     const bool is_retried =
         key.get(group::Retries) != 0 && (key.get(group::Failed) || tried_on.contains(s.group.owner));
     const auto failed = key.get(group::FailedResources);
+    const auto group = failover::read_group(s.tree, name);
     const auto works = [&](const std::string& resource) {
-      return is_retried ? serves(s, resource) && !is_in(resource, failed)
-                        : resource_state(s.tree, resource) == ResourceState::online;
+      const auto condition = failover::condition_of(s.tree, group, resource, node_ids(s.tree));
+      return is_retried ? condition.serves() && !is_in(resource, failed)
+                        : condition.run == failover::Run::online;
     };
     if (std::ranges::any_of(s.tree.resources_of(name), works)) return {};
     if (is_retried) tried = tried | tried_on;
@@ -178,9 +174,7 @@ std::vector<std::string> failed_resources(const Subject& s) {
   std::vector<std::string> failed = s.resources;
   std::erase_if(failed, [&](const std::string& name) {
     return !is_in(name, s.group.failed_resources) &&
-           (resource_state(s.tree, name) != ResourceState::failed ||
-            failover::read_resource(s.tree, name).restart_action != 2 ||
-            failover::is_unproven(s.tree, name) || failover::is_missing_half(s.tree, name));
+           !failover::condition_of(s.tree, s.group, name, s.now.members).fails_group();
   });
   return failed;
 }
@@ -249,7 +243,9 @@ std::optional<Duration> next_pause(const Subject& s) {
   for (const auto& name : failed.empty() ? s.resources : failed) {
     if (!is_in(name, s.resources)) return Duration();  // The failed resource is gone.
     const auto facts = failover::read_resource(s.tree, name);
-    if (facts.restart_action == 2 && facts.retry_period_ms == infinite) return std::nullopt;
+    if (facts.restart_action == failover::RestartAction::restart_and_fail_over &&
+        facts.retry_period_ms == infinite)
+      return std::nullopt;
     if (const auto pause = failover::retry_pause(facts, s.key.get(group::Retries)))
       shortest = std::min(shortest.value_or(*pause), *pause);
   }
@@ -367,7 +363,7 @@ bool leave_poor_connectivity(Subject& s) {
   NodeSet excluded;
   for (const auto& name : unit_of(s)) {
     const GroupConnectivity here = s.now.snapshot().own_connectivity(name, s.group.owner);
-    if (here.current_severity == 0 || failover::is_blocked(s.tree, name, s.now.members) ||
+    if (here.current_severity == 0 || s.now.conditions().required_down(name) ||
         !failover::wanted_online(s.tree, failover::read_group(s.tree, name), s.tree.resources_of(name)))
       continue;
     const std::string why = fmt::format("node '{}' has poor connectivity ({})", s.owner_name(), here.why);

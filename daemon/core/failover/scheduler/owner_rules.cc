@@ -211,8 +211,7 @@ bool choose_owner_after_cold_start(Subject& s) {
 // therefore come to an end.
 bool leave_unfit_owner(Subject& s) {
   if (!s.now.relations().contains(s.group.name) || !s.links.definition.empty()) return false;
-  if (s.links.leader.empty() &&
-      (s.owner_leaves() || !failover::takes_room(s.tree, s.group.name, s.now.members)))
+  if (s.links.leader.empty() && (s.owner_leaves() || !s.now.conditions().takes_room(s.group.name)))
     return false;
   const Fitness here = s.now.snapshot().relation_fitness(s.group.name, s.group.owner);
   if (here.ok()) return false;
@@ -273,7 +272,7 @@ bool find_node_for_start(Subject& s) {
   };
   if (std::ranges::any_of(s.links.followers, runs) &&
       (!s.is_wanted || failover::wanted_resources(s.tree, s.group).empty() ||
-       failover::is_blocked(s.tree, s.group.name, s.now.members)))
+       s.now.conditions().required_down(s.group.name)))
     return false;
   const Admission admission = s.admit(MoveKind::start, {});
   const std::string reason =

@@ -1,20 +1,10 @@
 // The rules that move a running unit to a node that suits it better.
 #include "core/failover/scheduler/rules.h"
 #include "model/properties/bounds.h"
-#include "model/state/group_state.h"
-#include "model/state/supervised.h"
 #include "model/time/wall_time.h"
 
 namespace holdfast::core::rules {
 namespace {
-
-// Such a failure neither moves the group nor makes it Failed, so it can last forever.
-bool has_failed_in_place(const Tree& tree, const failover::GroupFacts& group) {
-  return std::ranges::any_of(tree.resources_of(group.name), [&](const std::string& name) {
-    return resource_state(tree, name) == ResourceState::failed &&
-           !failover::failure_moves_group(tree, group, failover::read_resource(tree, name));
-  });
-}
 
 // Returns the time after which the failback of the group to a node that has just returned will have begun.
 std::optional<Duration> time_until_failback(const Subject& s, const std::string& group) {
@@ -60,7 +50,7 @@ bool separate(Subject& s) {
         failover::runs_as_wanted(s.tree, other, s.now.members, s.now.wall_ms)) {
       neighbour = name;
     } else if (lasting_stop_cause(s.tree, name, s.now.members).empty() &&
-               !has_failed_in_place(s.tree, other)) {
+               !s.now.conditions().of(name).has_failure_in_place) {
       s.wait(fmt::format(
           "node '{}' also has group '{}' (PreferApartFrom): the group stays until that group is online",
           s.owner_name(), name));
