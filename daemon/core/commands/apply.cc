@@ -146,10 +146,10 @@ void remark_on_stops(const Tree& before, const Tree& after, const CommandContext
   if (relations.empty()) return;
   failover::RelationState state(after, relations, context.members, context.wall_time_ms);
   for (const auto& group : after.children("groups"))
-    if (const std::string& cause = state.stop_cause(group);
-        !cause.empty() && failover::is_running(before, group, context.members) &&
+    if (const auto& cause = state.stop_cause(group);
+        cause && failover::is_running(before, group, context.members) &&
         !failover::cannot_be_stopped(after, group, context.members))
-      append_item(*remark, "; ", fmt::format("group '{}' stops, because {}", group, cause));
+      append_item(*remark, "; ", fmt::format("group '{}' stops, because {}", group, cause->text()));
 }
 
 }  // namespace

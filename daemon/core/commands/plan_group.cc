@@ -195,7 +195,7 @@ void Planner::clear_group_failure(const std::string& group) {
   const std::string key = group_path(group);
   if (tree_.get(key, group::Failed)) drop(key, group::Reason);
   for (const auto name : Names{group::Failed, group::Repair}) drop(key, name);
-  failover::end_outage(tree_, group, &edit_);
+  failover::Outage(tree_, group).end(&edit_);
 }
 
 Status Planner::group_online() {

@@ -5,6 +5,7 @@
 #include "base/witness_name.h"
 #include "core/commands/planner.h"
 #include "core/failover/placement/policy.h"
+#include "core/failover/placement/start_hindrance.h"
 #include "model/configuration/deleted_objects.h"
 #include "model/properties/fields.h"
 #include "model/quorum/witnesses.h"
@@ -149,7 +150,7 @@ Status Planner::plan_drain(const NodeRecord& node, Wait::Kind kind) {
     const Admission admission = admit(now, {MoveKind::drain, name, NodeSet::of(node.id)});
     const bool runs = failover::is_running(tree_, name, context_.members) ||
                       (failover::should_run(tree_, name) && !group.maintenance &&
-                       lasting_stop_cause(tree_, name, context_.members).empty());
+                       !lasting_hindrance(tree_, name, context_.members));
     if (!admission && (runs || !group.repair.empty()) && !command_.force())
       return admission.hint.empty()
                  ? refuse(ErrorCode::busy, fmt::format("no other node can take group '{}'", name),

@@ -77,8 +77,8 @@ Status Planner::plan_with_relations(Status (Planner::*plan_verb)()) {
   if (!sets_relation || failover::is_stopped(tree_, tree_.resources_of(object_), context_.members)) return {};
   const failover::Relations relations(after);
   failover::RelationState state(after, relations, context_.members, context_.wall_time_ms);
-  if (const std::string& cause = state.stop_cause(object_); !cause.empty()) {
-    add_remark("the group stops now, because " + cause);
+  if (const auto& cause = state.stop_cause(object_)) {
+    add_remark("the group stops now, because " + cause->text());
     note_dependents(object_, false);
   }
   return {};

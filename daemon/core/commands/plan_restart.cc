@@ -1,8 +1,8 @@
 // Commands that start resources beside a running or failed group. See model/state/supervised.h.
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
-#include "core/failover/placement/admission.h"
 #include "core/failover/placement/policy.h"
+#include "core/failover/placement/start_hindrance.h"
 #include "model/properties/fields.h"
 #include "model/state/storage_stack.h"
 
@@ -43,7 +43,7 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
   // A request would stay until the next start, and keep a failure of that start from moving the group.
   const bool stays_stopped = failover::is_stopped(tree_, tree_.resources_of(group), context_.members) &&
                              (failover::Conditions(tree_, context_.members).required_down(group) ||
-                              !lasting_stop_cause(tree_, group, context_.members).empty());
+                              lasting_hindrance(tree_, group, context_.members).has_value());
   for (const auto& name : resources)
     if (is_in(physical_disk::Device.name, tree_.get(resource_path(name), resource::PendingChanges)))
       RETURN_IF_ERROR(check_keeps_a_copy(failover::mirror_of(tree_, name), {name}));

@@ -3,8 +3,8 @@
 #include "base/disk_identity.h"
 #include "base/mirror_record.h"
 
-#include "core/failover/placement/admission.h"
 #include "core/failover/placement/policy.h"
+#include "core/failover/placement/start_hindrance.h"
 #include "core/failover/scheduler/decision.h"
 #include "model/fencing/resets.h"
 #include "model/properties/fields.h"
@@ -117,8 +117,8 @@ WaitResult group_online(const Tree& tree, NodeSet members, const std::string& na
     return failed(fmt::format("group '{}' was taken offline by another command", name));
   if (tree.get(key, group::Failed))
     return failed(with_reason("group '" + name + "' failed", tree.get(key, group::Reason)));
-  if (const auto cause = lasting_stop_cause(tree, name, members); !cause.empty())
-    return failed(fmt::format("group '{}' cannot start: {}", name, cause));
+  if (const auto cause = lasting_hindrance(tree, name, members))
+    return failed(fmt::format("group '{}' cannot start: {}", name, cause->text()));
   auto out = reached();
   for (const auto& resource : tree.resources_of(name)) {
     if (!wanted_online(tree, resource) || failover::is_missing_half(tree, resource)) continue;
@@ -157,7 +157,7 @@ WaitResult group_runs(const Tree& tree, NodeSet members, const Wait& wait, const
     if (verdict.kind == WaitResult::Kind::pending && out.kind == WaitResult::Kind::reached) out = verdict;
   }
   // A group that its relations keep offline did not run before the move either.
-  if (out.kind == WaitResult::Kind::pending && !lasting_stop_cause(tree, name, members).empty())
+  if (out.kind == WaitResult::Kind::pending && lasting_hindrance(tree, name, members).has_value())
     return reached();
   return out;
 }
@@ -168,8 +168,8 @@ bool is_stranded(const Tree& tree, NodeSet members, const std::string& name, uin
   // If such a veto names the present owner, the group may have got that node after the veto expired.
   const NodeId owner = failover::read_group(tree, name).owner;
   return failover::permission_to_start(tree, tree.resources_of(name), owner, wall_ms).ok()
-             ? !lasting_stop_cause(tree, name, members, wall_ms).empty()
-             : !lasting_stop_cause(tree, name, members).empty();
+             ? lasting_hindrance(tree, name, members, wall_ms).has_value()
+             : lasting_hindrance(tree, name, members).has_value();
 }
 
 // Reports a failure only when no other group is under way.
@@ -180,8 +180,8 @@ WaitResult others_run(const Tree& tree, NodeSet members, const Wait& wait) {
     const auto group = failover::read_group(tree, name);
     WaitResult result = group_runs(tree, members, wait, name);
     const bool is_stopped = failover::is_stopped(tree, tree.resources_of(name), members);
-    if (const auto cause = is_stopped ? lasting_stop_cause(tree, name, members) : ""; !cause.empty())
-      result = failed(fmt::format("group '{}' does not run again: {}", name, cause));
+    if (const auto cause = is_stopped ? lasting_hindrance(tree, name, members) : std::nullopt)
+      result = failed(fmt::format("group '{}' does not run again: {}", name, cause->text()));
     else if (group.exists && group.owner != failover::read_group(tree, failover::leader_of(tree, name)).owner)
       result = pending(fmt::format("group '{}' has not followed yet", name));
     if (result.kind == WaitResult::Kind::pending) return result;
@@ -370,9 +370,8 @@ WaitResult judge_object(const Tree& tree, NodeSet members, const Wait& wait) {
       return group_owner(tree, members, wait);
     case Wait::Kind::resource_online:
       if (const auto cause =
-              lasting_stop_cause(tree, tree.get(resource_path(wait.object), resource::Group), members);
-          !cause.empty())
-        return failed(fmt::format("resource '{}' cannot start: {}", wait.object, cause));
+              lasting_hindrance(tree, tree.get(resource_path(wait.object), resource::Group), members))
+        return failed(fmt::format("resource '{}' cannot start: {}", wait.object, cause->text()));
       if (const Tree::Key& key = tree.key(resource_path(wait.object));
           !wait.survivor.empty() && key.find(resource::SurvivorRequest) == nullptr &&
           !same_disk(MirrorRecord::parse(key.get(resource::Chosen)).forced, wait.survivor))

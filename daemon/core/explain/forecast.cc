@@ -81,8 +81,8 @@ class ImaginedCluster {
           !failover::should_run(tree_, name))
         continue;
       const auto group = failover::read_group(tree_, name);
-      if (const std::string& cause = related.stop_cause(name); !cause.empty())
-        out->add_warnings(fmt::format("group '{}' would stay offline: {}", name, cause));
+      if (const auto& cause = related.stop_cause(name))
+        out->add_warnings(fmt::format("group '{}' would stay offline: {}", name, cause->text()));
       else if (const std::string ban = start_ban(now_, group, tree_.resources_of(name)); !ban.empty())
         out->add_warnings(fmt::format("group '{}' would stay offline: node '{}' {}", name,
                                       node_name(tree_, group.owner), ban));
@@ -101,7 +101,7 @@ class ImaginedCluster {
   bool awaits_dependents(failover::RelationState& related, const failover::GroupFacts& group) const {
     const auto stops_first = [&](const failover::GroupFacts& other) {
       return !other.failed && !other.released() && failover::is_running(tree_, other.name, now_.members) &&
-             !related.stop_cause(other.name).empty();
+             related.stop_cause(other.name);
     };
     return std::ranges::any_of(related.stoppable_dependents(group), stops_first) &&
            related.will_stop(group.name) && !related.stops_unplanned(group) &&
@@ -125,8 +125,8 @@ class ImaginedCluster {
       const auto group = failover::read_group(tree_, name);
       if (!group.exists || !now_.members.contains(group.owner)) continue;
       const bool is_exempt = group.maintenance || !running_in_maintenance(tree_, resources).empty();
-      const std::string cause = is_exempt ? "" : related.stop_cause(name);
-      if (!cause.empty()) interruptions_.try_emplace(name, cause);
+      const auto cause = is_exempt ? std::nullopt : related.stop_cause(name);
+      if (cause) interruptions_.try_emplace(name, cause->text());
       if (awaits_dependents(related, group)) continue;
       if (group.moving() && !group.released())
         edit.set(group_path(name), group::ReleasedGeneration, group.generation);
@@ -136,13 +136,13 @@ class ImaginedCluster {
           (failover::is_stopped(tree_, resources, now_.members) &&
            !failover::enforced_classmate(tree_, group, has_started).empty()))
         continue;
-      if (cause.empty() && failover::should_run(tree_, name)) started.insert(name);
+      if (!cause && failover::should_run(tree_, name)) started.insert(name);
       const auto in_order = failover::wanted_resources(tree_, group);
       const std::set<std::string> wanted(in_order.begin(), in_order.end());
       for (const auto& resource : resources) {
         const std::string key = resource_path(resource);
         if (tree_.get(key, resource::Maintenance)) continue;
-        const uint64_t state = wanted.contains(resource) && cause.empty() ? 2 : 3;
+        const uint64_t state = wanted.contains(resource) && !cause ? 2 : 3;
         if (tree_.get(key, resource::StateGeneration) != group.generation ||
             tree_.get(key, resource::State) != state)
           edit.set(key, resource::State, state).set(key, resource::StateGeneration, group.generation);

@@ -98,8 +98,8 @@ void fill_relations(const Tree& tree, failover::RelationState& related, api::Gro
   group->set_instance_of(tree.get(group_path(name), group::InstanceOf));
   if (group->parallel() || !group->instance_of().empty()) group->clear_failover_ms();
   if (group->state() == static_cast<int32_t>(GroupState::offline) && failover::should_run(tree, name))
-    if (std::string cause = related.start_problem(name); !cause.empty()) {
-      group->set_reason(std::move(cause));
+    if (const auto cause = related.start_hindrance(name)) {
+      group->set_reason(cause->text());
       group->clear_reason_time_ms();
     }
   if (const std::string other = related.unwanted_neighbour(name);

@@ -26,11 +26,25 @@ bool is_kept_down(const Tree& tree, const GroupFacts& group, const std::string& 
          });
 }
 
-void end_outage(const Tree& tree, const std::string& group, Edit* edit) {
-  const std::string path = group_path(group);
+void Outage::set(const NumberField& field, NodeSet nodes, Edit* edit) const {
+  if (nodes.bits() != key_.get(field)) edit->set(path_, field, nodes.bits());
+}
+
+void Outage::add_retry_on(NodeId node, Edit* edit) const {
+  set_tried(tried() | NodeSet::of(node), edit);
+  set(group::RetriedOn, retried() | NodeSet::of(node), edit);
+}
+
+void Outage::add_timed_retry(NodeSet all_nodes, Edit* edit) const {
+  edit->set(path_, group::Retries, timed_retries() + 1);
+  set_awaited(all_nodes, edit);
+  if (key_.find(group::RetriedOn) != nullptr) edit->unset(path_, group::RetriedOn);
+}
+
+void Outage::end(Edit* edit) const {
   for (const auto name : Names{group::TriedOn, group::RetriedOn, group::RetryAwaits, group::Retries,
                                group::FailedResources, group::FailedResourcesOf, group::FailedEarlier})
-    if (tree.find_value(path, name) != nullptr) edit->unset(path, name);
+    if (key_.find(name) != nullptr) edit->unset(path_, name);
 }
 
 }  // namespace holdfast::core::failover

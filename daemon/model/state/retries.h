@@ -23,7 +23,31 @@ std::optional<Duration> retry_pause(const ResourceFacts& resource, uint64_t retr
 // True if the failure of the group keeps the resource from running. Its dependents are not considered.
 bool is_kept_down(const Tree& tree, const GroupFacts& group, const std::string& resource);
 
-// Removes the values of the outage.
-void end_outage(const Tree& tree, const std::string& group, Edit* edit);
+// Reads and changes the stored outage of a group. The readers do not see the changes in `edit`.
+class Outage {
+ public:
+  Outage(const Tree& tree, const std::string& group) : path_(group_path(group)), key_(tree.key(path_)) {}
+
+  bool is_open() const { return key_.find(group::FailedResources) != nullptr; }
+  NodeSet tried() const { return NodeSet(key_.get(group::TriedOn)); }
+  NodeSet retried() const { return NodeSet(key_.get(group::RetriedOn)); }
+  NodeSet awaited() const { return NodeSet(key_.get(group::RetryAwaits)); }
+  uint64_t timed_retries() const { return key_.get(group::Retries); }
+
+  // These add no change if the value stays the same.
+  void set_tried(NodeSet nodes, Edit* edit) const { set(group::TriedOn, nodes, edit); }
+  void set_awaited(NodeSet nodes, Edit* edit) const { set(group::RetryAwaits, nodes, edit); }
+  // The node counts as tried even if another group of the unit fails there first.
+  void add_retry_on(NodeId node, Edit* edit) const;
+  // Each node may cause a retry again.
+  void add_timed_retry(NodeSet all_nodes, Edit* edit) const;
+  void end(Edit* edit) const;
+
+ private:
+  void set(const NumberField& field, NodeSet nodes, Edit* edit) const;
+
+  const std::string path_;
+  const Tree::Key& key_;
+};
 
 }  // namespace holdfast::core::failover

@@ -33,7 +33,7 @@ bool Executor::stops_for_relation(const GroupRun& run) {
   bool is_exempt = group.maintenance || !dirty_groups_.relations().contains(group.name);
   for (size_t i = 0; i < run.locals.size(); ++i)
     is_exempt = is_exempt || (run.resources[i].maintenance && active(*run.locals[i]));
-  const bool has_cause = !is_exempt && !relation_state().stop_cause(group.name).empty();
+  const bool has_cause = !is_exempt && relation_state().stop_cause(group.name);
   const bool begins =
       has_cause && (!run.awaits_dependents || relation_state().conditions().is_required_interrupted(group));
   bool stops = has_cause;
@@ -49,7 +49,7 @@ bool Executor::stops_for_relation(const GroupRun& run) {
 void Executor::apply_relations(GroupRun& run) {
   const GroupFacts& group = run.group;
   if (!dirty_groups_.relations().contains(group.name)) return;
-  const bool may_start = relation_state().start_problem(group.name, host_.arriving()).empty();
+  const bool may_start = !relation_state().start_hindrance(group.name, host_.arriving());
   run.awaits_required = !may_start;
   const std::string path = group_path(group.name);
   if (host_.database().get(path, group::Requires).empty()) return;

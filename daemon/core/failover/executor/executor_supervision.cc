@@ -19,7 +19,8 @@ void end_outage_or_attempt(Edit& edit, const Tree& tree, const failover::GroupFa
   const bool ends_outage =
       (key.find(group::FailedResources) != nullptr || key.find(group::RetryAwaits) != nullptr) &&
       has_recovered(outage_ends_after);
-  const NodeSet tried(key.get(group::TriedOn));
+  const failover::Outage outage(tree, group.name);
+  const NodeSet tried = outage.tried();
   const auto leader_stays = [&] {
     const auto leader = failover::read_group(tree, failover::leader_of(tree, group.name));
     return leader.owner == group.owner && !leader.moving();
@@ -28,9 +29,9 @@ void end_outage_or_attempt(Edit& edit, const Tree& tree, const failover::GroupFa
       tried.contains(group.owner) && !group.failed && leader_stays() && has_recovered(proven_after);
   if (ends_outage || ends_attempt) edit.require_unchanged(path, Sequence{key.newest_below});
   if (ends_outage)
-    failover::end_outage(tree, group.name, &edit);
+    outage.end(&edit);
   else if (ends_attempt)
-    edit.set(path, group::TriedOn, (tried - NodeSet::of(group.owner)).bits());
+    outage.set_tried(tried - NodeSet::of(group.owner), &edit);
 }
 
 }  // namespace

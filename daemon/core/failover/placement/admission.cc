@@ -294,33 +294,4 @@ std::string start_ban(const ClusterContext& now, const GroupFacts& group,
   return fmt::format("runs group '{}' of the same anti-affinity class", classmate);
 }
 
-std::string lasting_stop_cause(const Tree& tree, const std::string& group, NodeSet members,
-                               uint64_t wall_ms) {
-  const Tree::Key& key = tree.key(group_path(group));
-  if (!failover::has_relations(key) && key.find(group::AntiAffinityClassNames) == nullptr) return {};
-  const Situation now({tree, members, wall_ms});
-  failover::RelationState state(tree, now.relations(), members, wall_ms);
-  using Visit = failover::Conditions::Visit;
-  std::string cause;
-  now.conditions().walk_required(group, [&](const std::string& name) {
-    if (name != group && failover::is_parallel(tree, name)) return Visit::skip;
-    if (name != group && !now.conditions().of(name).should_run()) {
-      cause = state.stop_cause(group);
-      return Visit::stop;
-    }
-    const GroupFacts facts = failover::read_group(tree, name);
-    if (!members.contains(facts.owner) || facts.moving()) return Visit::skip;
-    std::string ban = now.snapshot().relation_fitness(name, facts.owner).text();
-    if (ban.empty()) ban = start_ban(now, facts, tree.resources_of(name));
-    if (!ban.empty() && !admit(now, {relation, name, NodeSet::of(facts.owner)}) &&
-        (now.relations().of(name).leader.empty() || !admit(now, {follower_room, name}))) {
-      cause = state.stop_cause(group);
-      if (cause.empty()) cause = fmt::format("node '{}' {}", node_name(tree, facts.owner), ban);
-      return Visit::stop;
-    }
-    return state.stop_cause(name).empty() ? Visit::skip : Visit::descend;
-  });
-  return cause;
-}
-
 }  // namespace holdfast::core

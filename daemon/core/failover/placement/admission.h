@@ -60,9 +60,5 @@ uint64_t recent_failovers(const Tree::Key& group, uint64_t wall_ms);
 // Returns why the stopped group may not start on its owner, as a predicate of that node, or an empty string.
 std::string start_ban(const ClusterContext& now, const failover::GroupFacts& group,
                       const std::vector<std::string>& resources);
-// Returns why the group stays down until an administrator acts or a node returns, or an empty string.
-// Without `wall_ms`, all timed vetoes count as expired.
-std::string lasting_stop_cause(const Tree& tree, const std::string& group, NodeSet members,
-                               uint64_t wall_ms = UINT64_MAX - 1);
 
 }  // namespace holdfast::core

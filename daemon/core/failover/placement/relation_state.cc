@@ -46,7 +46,7 @@ bool RelationState::will_stop(const std::string& group) {
     return resource.run != Run::offline && !resource.is_excused;
   };
   return wanted.empty() || std::ranges::any_of(wanted, restarts) ||
-         (!stop_cause(group).empty() && running_in_maintenance(tree_, tree_.resources_of(group)).empty());
+         (stop_cause(group) && running_in_maintenance(tree_, tree_.resources_of(group)).empty());
 }
 
 // Returns a predicate such as "has failed", or an empty string if the dependents may keep running.
@@ -64,42 +64,43 @@ const std::string& RelationState::outage_of(const std::string& group) {
                                                      : "is not online";
 }
 
-std::string RelationState::find_stop_cause(const GroupFacts& group) {
+std::optional<Hindrance> RelationState::find_stop_cause(const GroupFacts& group) {
+  using Kind = Hindrance::Kind;
   const Tree::Key& key = tree_.key(group_path(group.name));
   const GroupLinks& links = relations_.of(group.name);
-  if (key.get(group::Retired)) return "the node is no longer a possible owner";
-  if (group.owner.is_none()) return {};
+  if (key.get(group::Retired)) return Hindrance{Kind::retired, group.name};
+  if (group.owner.is_none()) return std::nullopt;
   if (!links.leader.empty() && (destination(links.leader) != group.owner ||
                                 tree_.get(group_path(links.leader), group::Owner) != group.owner.value))
-    return fmt::format("the group runs only on the node of group '{}' (SameNodeAs)", links.leader);
+    return Hindrance{Kind::leader, links.leader};
   for (const auto& other : links.apart_from)
-    if (occupies(other, group.owner))
-      return fmt::format("group '{}' has node '{}' (ApartFrom)", other, node_name(tree_, group.owner));
+    if (occupies(other, group.owner)) return Hindrance{Kind::rival, other, "", node_name(tree_, group.owner)};
   for (const auto& name : key.get(group::Requires)) {
     const std::string other = group_on(tree_, name, group.owner);
     if (const std::string& outage = outage_of(other); !outage.empty())
-      return fmt::format("the required group '{}' {}", other, outage);
+      return Hindrance{Kind::required, other, outage};
   }
-  return {};
+  return std::nullopt;
 }
 
-const std::string& RelationState::stop_cause(const std::string& group) {
+const std::optional<Hindrance>& RelationState::stop_cause(const std::string& group) {
   const auto [known, is_new] = stop_causes_.try_emplace(group);
   if (is_new && relations_.contains(group)) known->second = find_stop_cause(read_group(tree_, group));
   return known->second;
 }
 
-std::string RelationState::start_problem(const std::string& group, NodeSet arriving) {
-  if (!relations_.contains(group)) return {};
-  if (const std::string& cause = stop_cause(group); !cause.empty()) return cause;
+std::optional<Hindrance> RelationState::start_hindrance(const std::string& group, NodeSet arriving) {
+  if (!relations_.contains(group)) return std::nullopt;
+  if (const auto& cause = stop_cause(group)) return cause;
   if (const std::string& leader = relations_.of(group).leader;
       !leader.empty() && cold_start_wait(tree_, read_group(tree_, leader), wall_ms_).ns > 0)
-    return fmt::format("group '{}' waits for a preferred owner (SameNodeAs)", leader);
+    return Hindrance{Hindrance::Kind::leader_cold_start, leader};
   GroupFacts facts = read_group(tree_, group);
-  if (facts.owner.is_none()) return {};
+  if (facts.owner.is_none()) return std::nullopt;
   facts.dependencies = tree_.get(group_path(group), group::Requires);
   const std::string other = awaited_group(tree_, facts, members_, arriving, wall_ms_);
-  return other.empty() ? "" : fmt::format("the required group '{}' is not completely online", other);
+  if (other.empty()) return std::nullopt;
+  return Hindrance{Hindrance::Kind::required, other, "is not completely online"};
 }
 
 bool RelationState::stops_unplanned(const GroupFacts& group) const {

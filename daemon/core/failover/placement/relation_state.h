@@ -24,10 +24,10 @@ class RelationState {
       : tree_(tree), relations_(relations), members_(members), wall_ms_(wall_ms) {}
 
   const Conditions& conditions() const { return conditions_; }
-  // Returns why the group must not run on its owner, or an empty string.
-  const std::string& stop_cause(const std::string& group);
+  // Returns why the group must not run on its owner.
+  const std::optional<Hindrance>& stop_cause(const std::string& group);
   // Like stop_cause(), but a stopped group also waits until each required group is completely online.
-  std::string start_problem(const std::string& group, NodeSet arriving = {});
+  std::optional<Hindrance> start_hindrance(const std::string& group, NodeSet arriving = {});
   // True if the owner is about to stop or restart the group. Its dependents then stop.
   bool will_stop(const std::string& group);
   // True if the group stops because of a failure, and so must not wait for its dependents.
@@ -38,7 +38,7 @@ class RelationState {
   std::string unwanted_neighbour(const std::string& group) const;
 
  private:
-  std::string find_stop_cause(const GroupFacts& group);
+  std::optional<Hindrance> find_stop_cause(const GroupFacts& group);
   NodeId destination(const std::string& group) const;
   bool occupies(const std::string& group, NodeId node) const;
   const std::string& outage_of(const std::string& group);
@@ -48,7 +48,8 @@ class RelationState {
   NodeSet members_;
   uint64_t wall_ms_;
   Conditions conditions_{tree_, members_};
-  std::map<std::string, std::string> stop_causes_, outages_;  // by group
+  std::map<std::string, std::optional<Hindrance>> stop_causes_;  // by group
+  std::map<std::string, std::string> outages_;                   // by group
 };
 
 }  // namespace holdfast::core::failover

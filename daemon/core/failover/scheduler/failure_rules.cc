@@ -3,6 +3,7 @@
 
 #include "base/text/shell_word.h"
 #include "core/failover/placement/history.h"
+#include "core/failover/placement/start_hindrance.h"
 #include "core/failover/scheduler/rules.h"
 #include "model/codes/codes.h"
 #include "model/properties/bounds.h"
@@ -16,14 +17,6 @@ namespace {
 // A node that has joined needs two samples and a preflight to publish its readiness problems.
 constexpr Duration readiness_known_after = Duration::seconds(10);
 
-NodeSet nodes_in(const Subject& s, const NumberField& field) {
-  return NodeSet(s.key.get(field));
-}
-
-void set_nodes(Subject& s, const NumberField& field, NodeSet nodes) {
-  if (nodes != nodes_in(s, field)) s.edit.set(s.path, field, nodes.bits());
-}
-
 // Keeps optional moves from returning a related group to its present node.
 void record_departure(Subject& s) {
   s.set_owner_cause(owner_cause::resource);
@@ -34,10 +27,8 @@ void record_departure(Subject& s) {
       .set(group_path(leader), group::FailedOnSince, s.now.wall_ms);
   // A follower that works here must not bring the unit back for a failure of its own.
   for (const auto& follower : s.now.relations().of(leader).followers)
-    if (const Tree::Key& key = s.tree.key(group_path(follower));
-        follower != s.group.name && key.find(group::FailedResources) != nullptr)
-      s.edit.set(group_path(follower), group::TriedOn,
-                 (NodeSet(key.get(group::TriedOn)) | NodeSet::of(s.group.owner)).bits());
+    if (const failover::Outage outage(s.tree, follower); follower != s.group.name && outage.is_open())
+      outage.set_tried(outage.tried() | NodeSet::of(s.group.owner), &s.edit);
 }
 
 bool fail_over(Subject& s, const Admission& admission, const std::string& reason) {
@@ -103,7 +94,7 @@ NodeSet costly_nodes(const Subject& s) {
 // attempt stops no service. Returns these nodes in addition to `nodes`.
 UnsuitableNodes too_unhealthy_for_retry(const Subject& s, UnsuitableNodes nodes) {
   const std::string& leader = s.now.relations().placed_with(s.group.name);
-  for (const NodeId node : s.key.get(group::Retries) == 0 ? s.now.members : s.now.members & costly_nodes(s))
+  for (const NodeId node : s.outage.timed_retries() == 0 ? s.now.members : s.now.members & costly_nodes(s))
     if (const GroupConnectivity there = s.now.snapshot().connectivity(leader, node); there.severity != 0)
       nodes[node] = fmt::format("has poor connectivity ({})", there.why);
   return nodes;
@@ -118,8 +109,7 @@ bool is_starting(const Subject& s, const std::string& name) {
   const GroupState state = derive_group_state(s.tree, name, s.now.members);
   return state == GroupState::pending ||
          (state == GroupState::offline && failover::should_run(s.tree, name) &&
-          !failover::read_group(s.tree, name).maintenance &&
-          lasting_stop_cause(s.tree, name, s.now.members).empty());
+          !failover::read_group(s.tree, name).maintenance && !lasting_hindrance(s.tree, name, s.now.members));
 }
 
 // True if a start is in progress. A resource is still Offline while its checkpointed files are restored.
@@ -138,11 +128,11 @@ bool is_halfway(const Subject& s, const std::string& name) {
 NodeSet tried_before_attempt(const Subject& s) {
   NodeSet nodes;
   for (const auto& name : unit_of(s)) {
-    const Tree::Key& key = s.tree.key(group_path(name));
-    if (key.get(group::Retries) == 0 || !NodeSet(key.get(group::RetriedOn)).contains(s.group.owner)) continue;
+    const failover::Outage outage(s.tree, name);
+    if (outage.timed_retries() == 0 || !outage.retried().contains(s.group.owner)) continue;
     const auto runs = [&](const auto& member) { return failover::is_running(s.tree, member, s.now.members); };
     if (is_halfway(s, name) || (is_starting(s, name) && std::ranges::none_of(unit_of(s), runs)))
-      nodes = nodes | NodeSet(key.get(group::TriedOn));
+      nodes = nodes | outage.tried();
   }
   return nodes;
 }
@@ -153,9 +143,9 @@ NodeSet tried_nodes_of_rivals(const Subject& s) {
   NodeSet tried;
   for (const auto& name : unit_of(s)) {
     const Tree::Key& key = s.tree.key(group_path(name));
-    const NodeSet tried_on(key.get(group::TriedOn));
+    const failover::Outage outage(s.tree, name);
     const bool is_retried =
-        key.get(group::Retries) != 0 && (key.get(group::Failed) || tried_on.contains(s.group.owner));
+        outage.timed_retries() != 0 && (key.get(group::Failed) || outage.tried().contains(s.group.owner));
     const auto failed = key.get(group::FailedResources);
     const auto group = failover::read_group(s.tree, name);
     const auto works = [&](const std::string& resource) {
@@ -164,7 +154,7 @@ NodeSet tried_nodes_of_rivals(const Subject& s) {
                         : condition.run == failover::Run::online;
     };
     if (std::ranges::any_of(s.tree.resources_of(name), works)) return {};
-    if (is_retried) tried = tried | tried_on;
+    if (is_retried) tried = tried | outage.tried();
   }
   return tried.empty() ? tried : tried & nodes_of_rivals(s);
 }
@@ -231,8 +221,8 @@ void await_nodes(Subject& s, NodeSet awaited, NodeSet tried) {
   const NodeSet unavailable =
       node_ids(s.tree) - nodes_ready_for(s.now, s.group.name) - NodeSet::of(s.group.owner);
   const NodeSet excused = still_serves(s) ? not_ready : not_ready | unavailable;
-  set_nodes(s, group::RetryAwaits, awaited | not_ready | unavailable);
-  set_nodes(s, group::TriedOn, tried - (excused - nodes_in(s, group::RetriedOn)));
+  s.outage.set_awaited(awaited | not_ready | unavailable, &s.edit);
+  s.outage.set_tried(tried - (excused - s.outage.retried()), &s.edit);
 }
 
 // Returns the pause before the next timed retry, or nothing if only an administrator may retry the group.
@@ -246,7 +236,7 @@ std::optional<Duration> next_pause(const Subject& s) {
     if (facts.restart_action == failover::RestartAction::restart_and_fail_over &&
         facts.retry_period_ms == infinite)
       return std::nullopt;
-    if (const auto pause = failover::retry_pause(facts, s.key.get(group::Retries)))
+    if (const auto pause = failover::retry_pause(facts, s.outage.timed_retries()))
       shortest = std::min(shortest.value_or(*pause), *pause);
   }
   return shortest;
@@ -323,9 +313,9 @@ bool answer_failover_request(Subject& s) {
   // The attempts for other resources say nothing about a new failure.
   const bool is_new = earlier.size() != known;
   if (is_new) s.drop({group::Retries, group::RetriedOn});
-  const NodeSet here = NodeSet::of(s.group.owner), tried = is_new ? here : nodes_in(s, group::TriedOn) | here;
+  const NodeSet here = NodeSet::of(s.group.owner), tried = is_new ? here : s.outage.tried() | here;
   // A failover that follows a timed retry is only another attempt, and must not cost more than a retry.
-  const bool follows_retry = !is_new && s.key.get(group::Retries) != 0;
+  const bool follows_retry = !is_new && s.outage.timed_retries() != 0;
   Admission admission =
       follows_retry ? s.admit(MoveKind::failure, tried, {}, too_unhealthy_for_retry(s, unchecked_nodes(s)))
                     : s.admit(MoveKind::failure, here);
@@ -339,7 +329,7 @@ bool answer_failover_request(Subject& s) {
   s.rely_on(s.path, {group::FailoverRequested});
   s.edit.set(s.path, group::FailedResources, failed).set(s.path, group::FailedEarlier, earlier);
   if (admission) {
-    set_nodes(s, group::TriedOn, tried);
+    s.outage.set_tried(tried, &s.edit);
     return fail_over(s, admission, fmt::format("{} on '{}'; {}", cause, s.owner_name(), admission.text));
   }
   s.edit.unset(s.path, group::FailoverRequested)
@@ -350,7 +340,7 @@ bool answer_failover_request(Subject& s) {
            fmt::format("failed on '{}': {}; {}", s.owner_name(), cause, admission.text));
   add_failure_to_history(&s.edit, s.tree, s.group.name, s.now.wall_ms);
   // The earlier failure has used up the failovers of a group that was Failed already.
-  await_nodes(s, (s.group.failed ? node_ids(s.tree) : nodes_in(s, group::RetryAwaits)) - here, tried);
+  await_nodes(s, (s.group.failed ? node_ids(s.tree) : s.outage.awaited()) - here, tried);
   s.decision.event = {"GROUP_STATE", "", "Failed", cause + "; " + admission.text};
   return s.propose(fmt::format("group '{}' has failed: {}; {}", s.group.name, cause, admission.text));
 }
@@ -392,15 +382,13 @@ bool retry(Subject& s) {
     return true;
   }
   s.rely_on(s.path, {group::Generation, group::Failed, group::FailedSince, group::Repair});
-  const NodeSet here = NodeSet::of(s.group.owner), awaited = nodes_in(s, group::RetryAwaits);
-  const NodeSet tried = nodes_in(s, group::TriedOn);
+  const NodeSet here = NodeSet::of(s.group.owner), awaited = s.outage.awaited();
+  const NodeSet tried = s.outage.tried();
   if (((awaited & here) - members_not_ready(s)) == here)
     return retry_in_place(s, fmt::format(": node '{}' is ready for the group again", s.owner_name()));
   if (const Admission admission =
           admit_retry(s, (node_ids(s.tree) - awaited) | tried | here, unchecked_nodes(s))) {
-    // The node counts as tried even if another group of the unit fails there first.
-    set_nodes(s, group::TriedOn, tried | NodeSet::of(admission.to));
-    set_nodes(s, group::RetriedOn, nodes_in(s, group::RetriedOn) | NodeSet::of(admission.to));
+    s.outage.add_retry_on(admission.to, &s.edit);
     return fail_over(s, admission,
                      fmt::format("the group has failed on '{}', and is tried on node '{}'", s.owner_name(),
                                  node_name(s.tree, admission.to)));
@@ -408,11 +396,9 @@ bool retry(Subject& s) {
   const auto pause_ms = static_cast<uint64_t>(next_pause(s).value_or(Duration()).ms());
   if (!within_span(since, pause_ms, s.now.wall_ms)) {
     // If this retry fails, the other nodes get their turn. A service that works is not moved in circles.
-    s.edit.set(s.path, group::Retries, s.key.get(group::Retries) + 1);
-    set_nodes(s, group::RetryAwaits, node_ids(s.tree));
-    s.drop({group::RetriedOn});
+    s.outage.add_timed_retry(node_ids(s.tree), &s.edit);
     const NodeSet still_tried = tried & costly_nodes(s);
-    set_nodes(s, group::TriedOn, still_tried | here);
+    s.outage.set_tried(still_tried | here, &s.edit);
     if (!admit_retry(s, still_tried | here)) forget_recovered_resources(s);
     return retry_in_place(s, " after RetryPeriodOnFailure");
   }

@@ -1,4 +1,5 @@
 // The rules that move a running unit to a node that suits it better.
+#include "core/failover/placement/start_hindrance.h"
 #include "core/failover/scheduler/rules.h"
 #include "model/properties/bounds.h"
 #include "model/time/wall_time.h"
@@ -49,7 +50,7 @@ bool separate(Subject& s) {
     if (other.owner == s.group.owner &&
         failover::runs_as_wanted(s.tree, other, s.now.members, s.now.wall_ms)) {
       neighbour = name;
-    } else if (lasting_stop_cause(s.tree, name, s.now.members).empty() &&
+    } else if (!lasting_hindrance(s.tree, name, s.now.members) &&
                !s.now.conditions().of(name).has_failure_in_place) {
       s.wait(fmt::format(
           "node '{}' also has group '{}' (PreferApartFrom): the group stays until that group is online",

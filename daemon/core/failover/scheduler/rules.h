@@ -4,6 +4,7 @@
 #include "core/failover/placement/admission.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/scheduler/decision.h"
+#include "model/state/retries.h"
 
 namespace holdfast::core::rules {
 
@@ -37,6 +38,7 @@ struct Subject {
   const Tree::Key &key, &owner_key;
   const failover::GroupLinks& links;
   const bool is_wanted;
+  const failover::Outage outage{tree, group.name};
   Decision decision;
   Edit& edit = decision.edit;
 };
