@@ -9,6 +9,8 @@
 namespace holdfast {
 namespace {
 
+constexpr Duration poll_interval = Duration::seconds(2), quick_pause_min = Duration::milliseconds(25);
+
 const char* name_of_event(const core::Event& event) {
   static constexpr const char* names[] = {"startup",
                                           "a timer",
@@ -159,6 +161,8 @@ Status Node::start(FailedStopsByDirectory left) {
 
 void Node::poll() {
   if (runtime_.over()) return;
+  is_sampling_ = true;
+  has_changed_groups_ = false;
   const core::Core& core = runtime_.core();
   network_.select_journal_entries(core.tree());
   if (core.takes_part() && core.updates().ready()) {
@@ -187,13 +191,38 @@ void Node::sample(ApiService::Snapshot tree, Sequence sequence) {
     else
       logins_.cancel();
     if (sample.probes) prober_.set_plan(std::move(*sample.probes));
-    if (runtime_.core().takes_part())
+    const bool takes_part = runtime_.core().takes_part();
+    if (takes_part) {
+      auto checked = preflight_.checked_among(std::move(sample.versions));
       runtime_.deliver(core::ReadinessChecked{
           preflight_.with(std::move(sample.unreachable), measured.second, sample.fingerprint, uptime_now()),
-          preflight_.take_reported_off(), preflight_.notes()});
-    next_poll_ = monitors_.after(Duration::seconds(2), [this] { poll(); });
+          preflight_.take_reported_off(), preflight_.notes(), std::move(checked), sample.unchecked_nodes});
+    }
+    // A sample reads all groups, so a large cluster samples less often.
+    quick_pause_ = std::clamp(Duration::milliseconds(4) * static_cast<int64_t>(sample.groups),
+                              quick_pause_min, poll_interval);
+    const bool awaits_results =
+        takes_part && (sample.unchecked_nodes.contains(runtime_.config().node) || preflight_.has_news());
+    pause_ = has_changed_groups_ ? quick_pause_
+             : awaits_results    ? std::clamp(pause_ * 5 / 4, quick_pause_, poll_interval)
+                                 : Duration();
+    is_sampling_ = false;
+    next_poll_ = monitors_.after(pause_.ns == 0 ? poll_interval : pause_, [this] { poll(); });
     sampler_.run([freed_there = std::move(measured.second)] {});  // freeing a large tree takes long
   });
+}
+
+// A service is not protected until this node has checked it, so a change must not wait for the next poll.
+void Node::poll_soon_after(const std::vector<core::ChangeNotice>& notices) {
+  const auto concerns_checks = [](const core::ChangeNotice& notice) {
+    return notice.key.starts_with("groups/") || notice.key.starts_with("resources/") ||
+           notice.name == core::node::Joins || notice.name == core::cluster::FunctionalLevel;
+  };
+  if (has_changed_groups_ || std::ranges::none_of(notices, concerns_checks)) return;
+  has_changed_groups_ = true;
+  pause_ = quick_pause_;
+  if (!is_sampling_ && quick_pause_ < poll_interval)
+    next_poll_ = monitors_.after(quick_pause_, [this] { poll(); });
 }
 
 void Node::before_output(const core::Event&, const core::Output& output) {
@@ -208,6 +237,7 @@ void Node::before_output(const core::Event&, const core::Output& output) {
     if (core.takes_part())
       dns_cleanup_.follow(write.notices, core.tree(), runtime_.config().node, core.membership().view().set());
     if (core.takes_part()) certificates_.follow(write.notices);
+    if (core.takes_part()) poll_soon_after(write.notices);
     network_.tickle_acks().follow(write, core.tree());
     if (write.news && write.update) compare_clocks(write.update->wall_time_ms());
   }

@@ -34,6 +34,7 @@ class Node final : private MachinePort, private StepObserver {
   api::Status host_status();
   void poll();
   void sample(ApiService::Snapshot tree, Sequence sequence);
+  void poll_soon_after(const std::vector<core::ChangeNotice>& notices);
   void compare_clocks(uint64_t owner_ms);
 
   uint64_t wall_ms() override;
@@ -68,6 +69,10 @@ class Node final : private MachinePort, private StepObserver {
   Background sampler_;
   const std::shared_ptr<HostSampler> host_ = std::make_shared<HostSampler>();  // used on that thread
   Pending next_poll_;
+  Duration quick_pause_;  // before a poll that follows a change
+  Duration
+      pause_;  // before the next poll while this node awaits the results of its checks, and otherwise zero
+  bool is_sampling_ = false, has_changed_groups_ = false;
   Sequence polled_at_;
   asio::steady_timer timer_;
   std::optional<Instant> deadline_;

@@ -11,6 +11,7 @@
 
 #include "base/tests/random.h"
 #include "base/time/time.h"
+#include "model/state/readiness.h"
 #include "simulation/scheduler.h"
 #include "simulation/target.h"
 #include "simulation/write_gate.h"
@@ -48,14 +49,16 @@ class Machine {
   uint64_t wall_ms() const { return static_cast<uint64_t>(clock().ns / 1'000'000) + wall_offset_ms; }
   void set_drift(int64_t parts_per_million);
   uint64_t wall_offset_ms = 1'700'000'000'000ULL;
-  std::set<std::string> cannot_start;               // resources that lack something on this machine
-  std::set<std::string> cannot_stop;                // resources that only a power-off stops
-  std::set<std::string> failed_starts;              // of these resources, since a rule last took them
-  bool has_preflight = false;                       // The readiness checks find `cannot_start`.
-  std::map<std::string, int> starts;                // by resource
-  std::map<std::string, std::string> nvme_records;  // survive a power loss
-  std::shared_ptr<MdKernel> md;                     // null until a mirror needs it
-  bool has_old_module = false;                      // Its write gates count no errors.
+  std::set<std::string> cannot_start;   // resources that lack something on this machine
+  std::set<std::string> cannot_stop;    // resources that only a power-off stops
+  std::set<std::string> failed_starts;  // of these resources, since a rule last took them
+  bool has_uplink = false;              // Uplinks delivers the results of its connectivity checks.
+  bool has_preflight = false;           // The readiness checks find `cannot_start`.
+  std::vector<core::ReadinessProblem> invented_problems;  // The checks report these too.
+  std::map<std::string, int> starts;                      // by resource
+  std::map<std::string, std::string> nvme_records;        // survive a power loss
+  std::shared_ptr<MdKernel> md;                           // null until a mirror needs it
+  bool has_old_module = false;                            // Its write gates count no errors.
 
   bool powered() const { return powered_; }
   uint64_t boots() const { return power_cycles_; }

@@ -67,6 +67,8 @@ class MixedHistory final : public Driver {
       undisturbed_.observe();
     };
     if (!is_in("random-hardware", script_.equipment)) synchronize_clocks();
+    for (int node = 1; node <= world_.nodes(); ++node)
+      world_.machine(node).has_preflight = is_in("preflight", script_.equipment);
     expect(run_until([&] { return world_.together(); }, reaction_max), "the cluster does not form");
     run(Duration::milliseconds(500));  // The upgrade needs the versions from the heartbeats.
     if (is_sound()) command(1, "CLUSTER_UPGRADE - -", true);
@@ -118,8 +120,8 @@ class MixedHistory final : public Driver {
   // A storm can invent readiness problems. The next samples of holdfastd would not find them again.
   void clear_readiness_problems() {
     for (int node = 1; node <= world_.nodes(); ++node)
-      if (services_.has_readiness_problem(node) && services_.is_up(node))
-        world_.service(node).deliver(core::ReadinessChecked{});
+      if (!std::exchange(world_.machine(node).invented_problems, {}).empty())
+        world_.service(node).check_readiness_soon();
   }
 
   bool is_mounted(const std::string& disk) {
@@ -482,6 +484,7 @@ class MixedHistory final : public Driver {
           world_.machine(id).cannot_start.insert(name);
         else
           world_.machine(id).cannot_start.erase(name);
+        world_.service(id).check_readiness_soon();
       }
     undisturbed_.forget_stops();
     promised_.cancel();
@@ -578,7 +581,9 @@ class MixedHistory final : public Driver {
     if (verb == "rest") return rest(Duration::milliseconds(number));
     if (verb == "cannot-start" || verb == "can-start") {
       (void)world_.act(step);  // for the trace
-      return set_broken(number, rest_of_line, verb == "cannot-start");
+      set_broken(number, rest_of_line, verb == "cannot-start");
+      if (is_in("preflight", script_.equipment)) run(Duration::seconds(1));  // for the checks
+      return;
     }
     if (verb == "pause-array") return pause_array(number);
     if (verb == "pause-witness") return pause_witness(number);
@@ -605,7 +610,10 @@ class MixedHistory final : public Driver {
     begin_storm();
     world_.on_activity = nullptr;
     pending_.clear();
-    for (int node = 1; node <= world_.nodes(); ++node) world_.machine(node).cannot_start.clear();
+    for (int node = 1; node <= world_.nodes(); ++node) {
+      world_.machine(node).cannot_start.clear();
+      world_.service(node).check_readiness_soon();
+    }
     const std::string failure = heal_and_settle(world_, [&] {
       services_.refresh();
       clear_readiness_problems();

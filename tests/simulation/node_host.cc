@@ -421,6 +421,37 @@ void NodeHost::set_aside(std::shared_ptr<const disk::Checkpoint> replica) {
 void NodeHost::write_replica(core::Output::ReplicaWrite write) {
   observer_.committed(machine_.id, write);
   if (write.news) observer_.said(machine_.id, "UPDATE (" + write.update->cause() + ")");
+  check_readiness_soon();
+}
+
+// The evidence of a node needs a first result of each connectivity check.
+void NodeHost::report_working_addresses() {
+  core::ProbeResult result;
+  for (const auto& check : core::connectivity_checks(core()->tree(), core()->config().self).addresses)
+    result.groups.push_back(check.group);
+  if (!result.groups.empty()) deliver(core::ConnectivityProbed{{result}});
+}
+
+void NodeHost::check_readiness_soon() {
+  if (std::exchange(checked_process_, process_) == process_) return;
+  after(Duration::milliseconds(300), [this] {
+    checked_process_ = 0;
+    if (core() == nullptr || !core()->takes_part()) return;
+    const core::Tree& tree = core()->tree();
+    core::ReadinessChecked results{.readiness_problems = machine_.invented_problems,
+                                   .checked = core::group_versions(tree)};
+    results.unchecked_nodes = core::unchecked_nodes(tree, results.checked);
+    for (const auto& name : machine_.has_preflight ? machine_.cannot_start : std::set<std::string>())
+      if (tree.exists(core::resource_path(name)) && !machine_.runs(name))
+        results.readiness_problems.push_back({name, "a file is missing"});
+    const core::Tree::Key& own = tree.key(core::node_path(core()->config().self));
+    if (results.unchecked_nodes.contains(core()->config().self) ||
+        own.get(core::node::Unreachable) != core::names_of(results.readiness_problems))
+      check_readiness_soon();
+    if (!machine_.has_uplink && results.unchecked_nodes.contains(core()->config().self))
+      report_working_addresses();
+    deliver(std::move(results));
+  });
 }
 
 }  // namespace holdfast::sim

@@ -100,6 +100,8 @@ class NodeHost final : public Endpoint,
   bool break_one(uint64_t which) { return monitors_.break_one(which); }
   // An event from outside: commands of administrators.
   void deliver(core::Event event);
+  // Call it after a change of the machine that the readiness checks could find.
+  void check_readiness_soon();
 
   // Endpoint
   void on_datagram(int from, uint64_t incarnation, int network, const std::string& payload) override;
@@ -163,6 +165,7 @@ class NodeHost final : public Endpoint,
   bool may_continue() override;
   void after_step(const core::Event& event, const core::Output& output) override;
 
+  void report_working_addresses();
   void sweep_after_end();
   void wait_for_watchdog();
   void reset_machine();
@@ -201,6 +204,7 @@ class NodeHost final : public Endpoint,
   bool stepping_ = false, timer_due_ = false, dead_ = false;
   Instant deadline_ = Instant::infinite(), scheduled_ = Instant::infinite();
   int orders_left_ = -1, wait_orders_ = -1;
+  uint64_t checked_process_ = 0;  // equals `process_` while a readiness check is scheduled
   std::function<void()> then_;
 };
 

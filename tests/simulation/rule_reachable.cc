@@ -24,13 +24,17 @@ bool ReachableRule::must_leave(const Group& group) const {
          (group.leader.empty() || services_.node_of(group) != 0);
 }
 
-// Holdfast cannot know that a start will fail, so it must try a node on which a resource is broken too.
+// Without a preflight, Holdfast cannot know that a start will fail, so it must try a broken node too.
 bool ReachableRule::could_take_unit(const Group& leader, int node) const {
   if (services_.is_paused(node) || leader.move_failed_on.contains(node)) return false;
   return std::ranges::all_of(services_.groups(), [&](const auto& entry) {
     const Group& member = entry.second;
-    return &services_.root(member) != &leader ||
-           (services_.permits(member, node) && !faults_.fails_connectivity_check(member, node));
+    const bool is_unready = world_.machine(node).has_preflight &&
+                            std::ranges::any_of(member.resources, [&](const auto& resource) {
+                              return services_.is_broken(resource, node);
+                            });
+    return &services_.root(member) != &leader || (services_.permits(member, node) && !is_unready &&
+                                                  !faults_.fails_connectivity_check(member, node));
   });
 }
 

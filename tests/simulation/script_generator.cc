@@ -124,6 +124,7 @@ class Generator {
     // The rebuilds and rollbacks of the administrator concern one LUN.
     if (!has("model") && !has("administrator") && script_.seed % 3 != 0)
       script_.equipment.insert("witnesses");
+    if (script_.seed % 4 == 0) script_.equipment.insert("preflight");
     world_ = world_of(script_);
   }
 

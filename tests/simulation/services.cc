@@ -192,14 +192,12 @@ void Services::refresh() {
   draining_.clear();
   stopping_.clear();
   quarantined_.clear();
-  unready_.clear();
   for (int node = 1; node <= world_.nodes(); ++node) {
     const core::Tree::Key& key = tree.key(core::node_path(NodeId{static_cast<uint64_t>(node)}));
     if (key.number("Paused") != 0 || key.number("Stopping") != 0) paused_.insert(node);
     if (key.number("Draining") != 0) draining_.insert(node);
     if (key.number("Stopping") != 0) stopping_.insert(node);
     if (key.number("QuarantinedUntil") != 0) quarantined_.insert(node);
-    if (!key.list("Unreachable").empty()) unready_.insert(node);
   }
   enforces_classes_ = tree.number("cluster", "ClusterEnforcedAntiAffinity") != 0;
   drains_on_shutdown_ = tree.number("cluster", "DrainOnShutdown", 1) != 0;

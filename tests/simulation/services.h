@@ -97,7 +97,6 @@ class Services {
   }
   bool is_stopping(int node) const { return stopping_.contains(node); }
   bool is_draining(int node) const { return draining_.contains(node); }
-  bool has_readiness_problem(int node) const { return unready_.contains(node); }
   bool drains_on_shutdown() const { return drains_on_shutdown_; }
   // False if the timing breaks the caution on LeaseMarginMs in docs/reference/TIMING.md.
   bool has_margin_for_regroup() const { return has_margin_for_regroup_; }
@@ -135,7 +134,7 @@ class Services {
   Instant read_at_, view_seen_at_;
   std::map<std::string, Group> groups_;
   std::set<std::string> resource_names_;
-  std::set<int> paused_, draining_, stopping_, quarantined_, unready_;
+  std::set<int> paused_, draining_, stopping_, quarantined_;
   std::map<int, Instant> up_since_;
   bool drains_on_shutdown_ = true;
   int configured_nodes_ = 0;

@@ -101,6 +101,7 @@ World::World(const WorldConfig& config)
     uplinks_.emplace(
         time_, *network_, [this](int node) -> NodeHost& { return service(node); }, config.nodes,
         config.client_network, config.seed);
+  for (int id = 1; id <= config.nodes; ++id) machine(id).has_uplink = uplinks_.has_value();
   if (config.has_witnesses) make_witnesses();
   tick();
 }
@@ -792,6 +793,7 @@ void World::try_something(int node, Random& random) {
     core::ReadinessChecked seen;
     for (const auto& name : service(node).core()->tree().children("resources"))
       if (random.chance(20)) seen.readiness_problems.push_back({name, "lacks it"});
+    machine(node).invented_problems = seen.readiness_problems;
     service(node).deliver(seen);
     service(node).deliver(seen);
   }

@@ -17,7 +17,6 @@
 #include "model/database/paths.h"
 #include "model/properties/fields.h"
 #include "model/state/nodes.h"
-#include "proto/published.h"
 
 namespace holdfast {
 namespace {
@@ -58,9 +57,9 @@ void add_config_checksums(const core::Tree& tree, const std::string& group, api:
       continue;
     // The plug-in reports invalid ConfigFiles.
     if (const auto checksums = fingerprint_of_files(files)) {
-      auto* note = seen->add_notes();
-      note->set_resource(name);
-      note->set_why(fmt::format("{}={}", published_name::config_files, *checksums));
+      auto* entry = seen->add_config_checksums();
+      entry->set_name(name);
+      entry->set_value(*checksums);
     }
   }
 }
@@ -86,26 +85,6 @@ void test_owner_fence_device(const core::Tree& tree, const std::string& group, N
 }
 
 }  // namespace
-
-uint64_t NodePreflight::fingerprint_of(const core::Tree& tree) {
-  uint64_t sum = tree.get("cluster", core::cluster::Structure);
-  // A group that has just failed is tried again when what it lacks is back: that has to be missed first.
-  tree.visit_children("groups", [&](std::string_view, const core::Tree::Key& group) {
-    sum += group.get(core::group::FailedSince);
-  });
-  // The owner of a silent disk needs to know whether this node still reaches it.
-  tree.visit_children("resources", [&](std::string_view, const core::Tree::Key& resource) {
-    const auto published = resource.get(core::resource::Published);
-    sum += published_value(published, published_name::unreachable).size();
-    if (resource.get(core::resource::Type) != core::systemd_unit::type_name) return;
-    // The checks of a unit compare this node with the values of its owner.
-    using namespace published_name;
-    for (const std::string& item : published)
-      for (const char* name : {unit_files, unit_package, config_files, needs, update})
-        if (item.starts_with(name)) sum += std::hash<std::string>()(item);
-  });
-  return sum;
-}
 
 NodePreflight::NodePreflight(asio::io_context& io, const NodeConfig& config, monitor::Hello hello)
     : results_(io), config_(config), hello_(std::move(hello)) {
@@ -167,7 +146,7 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
               [this, done, seen, whole = wanted.group().empty()](Result<ReadinessProblems> found) {
                 // The status must show the same. A drill asks for one group after another, and needs only one
                 // full check.
-                next_ = whole ? Instant{} : uptime_now() + drill_pause;
+                next_ = whole ? Instant{} : std::min(next_, uptime_now() + drill_pause);
                 if (!found) return done(fail(found.error()));
                 if (whole)
                   std::erase_if(found_, [&](const auto& problem) { return !is_in(problem, *found); });
@@ -192,19 +171,35 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
               });
 }
 
+std::vector<core::GroupVersion> NodePreflight::checked_among(std::vector<core::GroupVersion> versions) {
+  const auto is_unchecked = [&](const auto& version) { return !checked_.contains(version.fingerprint); };
+  if (std::ranges::any_of(versions, [&](const auto& version) {
+        return version.needs_evidence && version.owner != config_.node && is_unchecked(version);
+      }))
+    for (const auto& version : versions) wanted_.insert(version.fingerprint);
+  std::erase_if(versions, is_unchecked);
+  return versions;
+}
+
 NodePreflight::ReadinessProblems NodePreflight::with(ReadinessProblems known,
                                                      const std::shared_ptr<const core::Tree>& tree,
                                                      uint64_t fingerprint, Instant now) {
   const bool other = fingerprint != fingerprint_ && now >= looked_at_ + preflight_pause_min;
-  if (!looking_ && (now >= next_ || other)) {
+  const auto wanted = std::exchange(wanted_, {});
+  if (!looking_ && (now >= next_ || other || (!wanted.empty() && now >= evidence_pause_until_))) {
     looking_ = true;
     looked_at_ = now;
     fingerprint_ = fingerprint;
-    ask_plugins(tree, "", {}, [this](Result<ReadinessProblems> found) {
+    ask_plugins(tree, "", {}, [this, wanted](Result<ReadinessProblems> found) {
       looking_ = false;
+      // A stream of changes must not keep the checks running all the time.
+      evidence_pause_until_ =
+          uptime_now() +
+          (found ? std::min((uptime_now() - looked_at_) * 2, preflight_pause_min) : preflight_pause_min);
       if (found) {
+        if (!wanted.empty()) checked_ = wanted;
         notes_ = take_notes(&*found);
-        found_ = std::move(*found);
+        if (std::exchange(found_, *found) != *found) unsettled_samples_ = 2;
       }
       const std::string trouble = found ? "" : found.error().text();
       if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
@@ -215,6 +210,7 @@ NodePreflight::ReadinessProblems NodePreflight::with(ReadinessProblems known,
       next_ = uptime_now() + (found_.empty() ? every : every_with_obstacles);
     });
   }
+  unsettled_samples_ = std::max(0, unsettled_samples_ - 1);
   known.insert(known.end(), found_.begin(), found_.end());
   if (!trouble_.empty())
     known.push_back({"", "Cannot check whether the node could start resources: " + trouble_});

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "base/threads/thread_pool.h"
 #include "base/time/time.h"
 #include "config/node_config.h"
+#include "model/condition/evidence.h"
 #include "model/database/tree.h"
 #include "model/state/readiness.h"
 #include "proto/api.pb.h"
@@ -29,13 +31,16 @@ class NodePreflight {
   NodePreflight(asio::io_context& io, const NodeConfig& config, monitor::Hello hello);
   ~NodePreflight() { results_.close(); }
 
-  // Of the last look, and `known` beside it; sorted. Begins another look when it is time to, or other
-  // resources are there.
+  // Returns `known` and the problems of the last check, sorted. Begins another check if one is due, or if
+  // `fingerprint` has changed.
   ReadinessProblems with(ReadinessProblems known, const std::shared_ptr<const core::Tree>& tree,
                          uint64_t fingerprint, Instant now);
+  // Returns those of `versions` that the last check covers. If one that needs evidence is missing, the next
+  // call of with() begins a check.
+  std::vector<core::GroupVersion> checked_among(std::vector<core::GroupVersion> versions);
+  // True while a check runs, or its new results have not been returned twice.
+  bool has_news() const { return looking_ || unsettled_samples_ > 0; }
   const ReadinessProblems& notes() const { return notes_; }  // of the last periodic check
-  // Another one when there is reason for another look. It reads all groups: for any thread.
-  static uint64_t fingerprint_of(const core::Tree& tree);
   // What the service itself has noticed of this node; empty: it is over.
   void notice(const std::string& topic, const std::string& why);
   // Looks now, at what is wanted.
@@ -58,6 +63,10 @@ class NodePreflight {
   Instant looked_at_, next_;
   uint64_t fingerprint_ = 0;  // of the cluster's structure and its failures, when it was looked at
   bool looking_ = false;
+  int unsettled_samples_ = 0;
+  std::set<uint32_t> checked_;  // the fingerprints of the groups in the last successful check
+  std::set<uint32_t> wanted_;   // the fingerprints for the next check, if evidence is missing
+  Instant evidence_pause_until_;
   std::vector<std::string> reported_off_;
   std::string trouble_;  // that was logged
   WorkerThread lane_{"foresight"};

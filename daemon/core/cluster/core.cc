@@ -311,40 +311,9 @@ void Core::handle(const LoadSampled& e) {
   membership_.set_load(load);
 }
 
-// Placement uses these problems. They are published only after two equal samples, so a flapping link causes
-// no updates.
 void Core::handle(const ReadinessChecked& e) {
   for (const auto& name : e.reported_off) fencing_.suspect_device(node_named(tree(), name));
-  auto seen = e.readiness_problems;
-  for (auto& [resource, why] : seen) why = without_secrets_of(tree(), resource, why);
-  const bool settled = seen == readiness_problems_;
-  readiness_problems_ = std::move(seen);
-  const std::string own = node_path(config_.self);
-  const bool member = membership_.phase() == Phase::member && updates_.ready() && !leaving();
-  if (!settled || publishing_readiness_ || !member || !tree().exists(own)) return;
-  const auto names = names_of(readiness_problems_), reasons = reasons_of(readiness_problems_);
-  auto notes = e.notes;
-  if (tree().get("cluster", cluster::FunctionalLevel) < level_of_measurements) notes.clear();
-  for (auto& [resource, why] : notes) why = without_secrets_of(tree(), resource, why);
-  if (tree().get(own, node::Unreachable) == names && tree().get(own, node::ReadinessProblems) == reasons &&
-      tree().get(own, node::ReadinessNotes) == reasons_of(notes))
-    return;
-  publishing_readiness_ = true;
-  Edit edit;
-  const auto tell = [&](ListField field, const std::vector<std::string>& items) {
-    if (items.empty())
-      edit.unset(own, field);
-    else
-      edit.set(own, field, items);
-  };
-  tell(node::Unreachable, names);
-  tell(node::ReadinessProblems, reasons);
-  if (tree().get(own, node::ReadinessNotes) != reasons_of(notes))
-    tell(node::ReadinessNotes, reasons_of(notes));
-  propose(edit.require_key(own).done(),
-          "node " + config_.node_name +
-              (names.empty() ? " is ready for all resources" : " is not ready for a resource"),
-          [this](const Status&) { publishing_readiness_ = false; });
+  readiness_.on_checked(e, membership_.phase() == Phase::member && updates_.ready() && !leaving(), now_);
 }
 
 void Core::handle(const StopRequested& e) {

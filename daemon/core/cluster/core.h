@@ -88,6 +88,7 @@ class Core : private QuorumEvents,
   // suspended resources.
   void fill_part(api::Status* status) const;
   void fill_runtime(api::Status* status) const;
+  LiveFacts live_facts() const;
   LiveView live_view() const { return live_reports_.view(now_); }
   // Aborts when an invariant of any manager does not hold.
   void check_invariants() const;
@@ -256,6 +257,7 @@ class Core : private QuorumEvents,
   LeaseEnforcement lease_enforcement_;
   Maintenance maintenance_;
   Connectivity connectivity_;
+  ReadinessReport readiness_{*this, connectivity_};
   NodeFencing fencing_;
   LiveReports live_reports_;
   SpaceReports space_reports_;
@@ -267,8 +269,6 @@ class Core : private QuorumEvents,
   std::map<int, bool> network_up_;
   std::set<std::string> monitors_wanted_;  // The separate monitors, as last requested.
   Load load_;
-  std::vector<ReadinessProblem> readiness_problems_;  // From the last sample.
-  bool publishing_readiness_ = false;
   struct Heartbeat {
     Incarnation incarnation;
     std::string payload;

@@ -5,6 +5,7 @@
 #include "model/fencing/resets.h"
 #include "model/lun/lineage.h"
 #include "model/properties/fields.h"
+#include "model/quorum/witnesses.h"
 
 namespace holdfast::core {
 namespace {
@@ -284,6 +285,20 @@ NodeSet Core::arriving() const {
     if (records && key != nullptr && key->get(node::JoinedAs) != incarnation.value) nodes.add(id);
   }
   return nodes;
+}
+
+LiveFacts Core::live_facts() const {
+  LiveFacts facts{.arriving = arriving(), .overdue = readiness_.overdue_nodes(now_)};
+  for (const NodeId id : members())
+    if (!membership_.reaches_lun(id) || quorum_.degraded() || !lun_lost_at_.is_never())
+      facts.cut_from_quorum.add(id);
+  api::QuorumStatus quorum;
+  if (quorum_.has_witnesses()) fill_witnesses(&quorum);
+  for (const auto& witness : quorum.witnesses())
+    for (const auto& node : all_nodes(tree()))
+      if (witness.state() != "current" || is_in(node.name, witness.unreachable_from()))
+        facts.broken_paths.push_back(witness_path(node.id, witness.device()));
+  return facts;
 }
 
 Instant Core::member_since(NodeId node) const {

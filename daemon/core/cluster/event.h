@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "base/time/time.h"
 #include "core/commands/plan.h"
+#include "core/connectivity/readiness_report.h"
 #include "core/failover/executor/local_monitors.h"  // MonitorStarted, MonitorDied, LeftSwept
 #include "core/quorum/lun_op.h"
 #include "model/database/access.h"
@@ -17,7 +18,6 @@
 #include "model/lun/files.h"
 #include "model/state/connectivity.h"
 #include "model/state/load.h"
-#include "model/state/readiness.h"
 #include "proto/api.pb.h"
 #include "proto/monitor.pb.h"
 #include "proto/tree.pb.h"
@@ -83,11 +83,6 @@ struct ApiClosed {
 };
 struct LoadSampled {
   Load load;
-};
-struct ReadinessChecked {
-  std::vector<ReadinessProblem> readiness_problems;  // Sorted by resource.
-  std::vector<std::string> reported_off = {};  // Since the last event, a check got "off" for these nodes.
-  std::vector<ReadinessProblem> notes = {};
 };
 // An adapter (the enrollment of a node) needs a change of the database. `done` is called once, within a step.
 struct TransactionAsked {

@@ -158,6 +158,21 @@ std::map<std::string, uint32_t> Connectivity::confirmed_severities(Instant now) 
   return severities;
 }
 
+std::set<std::string> Connectivity::undecided_groups() const {
+  const ConnectivityChecks checks = connectivity_checks(host_.database(), host_.self());
+  std::set<std::string> groups;
+  for (const auto& check : checks.addresses)
+    if (const auto found = addresses_.find(check.group);
+        !probed_.contains(check.group) || (found != addresses_.end() && found->second.is_worsening()))
+      groups.insert(check.group);
+  for (const auto& check : checks.programs)
+    if (const auto found = programs_.find(check.group); found == programs_.end() ||
+                                                        found->second.command != check.command ||
+                                                        found->second.check.is_worsening())
+      groups.insert(check.group);
+  return groups;
+}
+
 ConnectivityReport Connectivity::make_report(Instant now) const {
   std::map<std::tuple<std::string, uint32_t, bool>, std::vector<std::string>> groups_by_problem;
   const auto add = [&](const std::string& group, const DampedCheck& check) {

@@ -28,6 +28,8 @@ class Connectivity {
   void forget_group(const std::string& group);
   void on_time(Instant now);
 
+  // The groups with a check that has neither passed nor stored its failure.
+  std::set<std::string> undecided_groups() const;
   // True while an arbitration may follow soon.
   bool wants_quick_probes(Instant now) const;
   // True if one of the members `rivals` may serve clients better than this node. `has_link` is false if all

@@ -4,7 +4,6 @@
 #include "base/packages/packages.h"
 #include "base/time/clock.h"
 #include "base/witness_name.h"
-#include "check/node/preflight.h"
 #include "check/node/reachability.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_name.h"
@@ -32,7 +31,12 @@ HostSampler::Sample HostSampler::sample(const core::Tree& tree, Sequence sequenc
         !core::failover::resources_with(tree, core::resource::Type, core::physical_disk::type_name).empty();
     has_units_ =
         !core::failover::resources_with(tree, core::resource::Type, core::systemd_unit::type_name).empty();
-    last_.fingerprint = NodePreflight::fingerprint_of(tree);
+    last_.versions = core::group_versions(tree);
+    last_.groups = last_.versions.size();
+    last_.fingerprint = tree.get("cluster", core::cluster::Structure);
+    for (const auto& version : last_.versions) last_.fingerprint += version.settings;
+    last_.unchecked_nodes = core::unchecked_nodes(tree, last_.versions);
+    if (!last_.unchecked_nodes.contains(config.node)) last_.versions = {};
   }
   if (is_outdated || has_disks_) last_.unreachable = out_of_reach(tree);
   Sample out = last_;

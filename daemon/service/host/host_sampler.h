@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 #include <vector>
+#include "model/condition/evidence.h"
 #include "model/state/load.h"
 #include "model/state/readiness.h"
 #include "netaddr/netlink.h"
@@ -18,7 +19,10 @@ class HostSampler {
   struct Sample {
     core::Load load;
     std::vector<core::ReadinessProblem> unreachable;
-    uint64_t fingerprint = 0;         // see NodePreflight::fingerprint_of()
+    uint64_t fingerprint = 0;  // changes when the readiness checks must be repeated
+    NodeSet unchecked_nodes;
+    std::vector<core::GroupVersion> versions;  // empty unless this node is one of `unchecked_nodes`
+    size_t groups = 0;
     std::optional<ProbePlan> probes;  // absent if the last plan still applies
     bool may_log_in = false;          // see storage_logins.h
     std::string absent_disk;          // "the quorum LUN"; only set with `may_log_in`

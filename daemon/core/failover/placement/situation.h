@@ -10,6 +10,14 @@
 
 namespace holdfast::core {
 
+// The facts about a takeover that the database lacks, or learns late. The scheduler does not use them.
+struct LiveFacts {
+  NodeSet arriving = {};                       // See FailoverHost::arriving().
+  NodeSet overdue = {};                        // The members whose checks take far too long.
+  NodeSet cut_from_quorum = {};                // The members that cannot use the quorum.
+  std::vector<std::string> broken_paths = {};  // See witness_path().
+};
+
 struct ClusterContext {
   const Tree& tree;
   NodeSet members;
@@ -20,6 +28,7 @@ struct ClusterContext {
   std::map<NodeId, Duration> available_for = {};
   // True if the heartbeats of the node report that it failed to stop the resource. May be empty.
   std::function<bool(NodeId, const std::string&)> reports_left = {};
+  LiveFacts live = {};
 };
 
 // Adds the indexes that decisions need. It is invalid after the next change of the tree.
