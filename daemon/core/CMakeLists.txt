@@ -1,7 +1,7 @@
 # The decisions of a node: single-threaded and deterministic, without system calls.
 holdfast_library(holdfast_core_quorum DIRECTORIES quorum log LINK holdfast_model)
 holdfast_library(holdfast_core_update DIRECTORIES membership update LINK holdfast_core_quorum)
-holdfast_library(holdfast_core_failover DIRECTORIES failover failover/placement failover/scheduler failover/executor fencing LINK holdfast_model)
+holdfast_library(holdfast_core_failover DIRECTORIES failover failover/placement failover/scheduler failover/executor failover/takeover fencing LINK holdfast_model)
 holdfast_library(holdfast_core_commands DIRECTORIES commands LINK holdfast_core_failover)
 holdfast_library(holdfast_core_explain DIRECTORIES explain status LINK holdfast_core_commands)
 holdfast_library(holdfast_core DIRECTORIES cluster checkpoint connectivity LINK holdfast_core_update holdfast_core_explain)

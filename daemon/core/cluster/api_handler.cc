@@ -24,7 +24,8 @@ namespace {
 constexpr Duration conflict_timeout = Duration::seconds(8);
 // The conflicting update may never commit, for example after a regroup.
 constexpr Duration conflict_pause = Duration::milliseconds(100);
-constexpr int supposed_commands_max = 256;  // Each command examines the whole cluster.
+constexpr Duration checks_pause = Duration::milliseconds(200);  // between two plans that await checks
+constexpr int supposed_commands_max = 256;                      // Each command examines the whole cluster.
 constexpr uint32_t wait_ms_max = 3'600'000;
 
 // A readable key reveals only the names of its ancestors.
@@ -114,7 +115,8 @@ void ApiHandler::answer_done(uint64_t client, uint64_t id, const Status& status,
 
 void ApiHandler::on_closed(uint64_t client) {
   std::erase_if(waiting_, [&](const Waiting& w) { return w.call.client == client; });
-  std::erase_if(conflicted_, [&](const Conflicted& c) { return c.call.client == client; });
+  for (auto* calls : {&conflicted_, &unchecked_})
+    std::erase_if(*calls, [&](const Conflicted& c) { return c.call.client == client; });
 }
 
 bool ApiHandler::may_ask(const ApiRequested& e) {
@@ -191,14 +193,19 @@ void ApiHandler::status(const ApiRequested& e) {
       e, [present = std::move(present), members = core.membership().view().set(), self = core.config().self,
           owner = core.membership().view().owner, all = e.asker.administrator,
           properties = !e.request.status().overview(), wall_ms = wall_ms_, loads = loads_now(),
-          live = core.live_view()](const Tree& tree, const auto&) {
+          live = core.live_view(), facts = core.live_facts()](const Tree& tree, const auto&) {
         api::Response r;
         const auto overlay = live.overlay(tree);
         fill_status(overlay ? *overlay : tree, members, self, owner, properties, r.mutable_status());
         live.mark_unknown(tree, r.mutable_status());
         if (!all) hide_secrets(r.mutable_status());
         add_present(present, r.mutable_status());
-        describe_protection({overlay ? *overlay : tree, members, wall_ms, loads}, r.mutable_status());
+        describe_protection({.tree = overlay ? *overlay : tree,
+                             .members = members,
+                             .wall_ms = wall_ms,
+                             .load_of = loads,
+                             .live = facts},
+                            r.mutable_status());
         return r;
       });
 }
@@ -231,23 +238,24 @@ void ApiHandler::explain_or_forecast(const ApiRequested& e) {
                      supposed_commands_max),
          "Use fewer commands, or run as root"});
   ClusterContext input = around_.scheduler_input();
-  answer_elsewhere(e,
-                   [unsound = input.unsound, available_for = std::move(input.available_for),
-                    request = e.request, who = e.who, members = around_.core.membership().view().set(),
-                    wall_ms = wall_ms_, loads = loads_now(), live = around_.core.live_view()](
-                       const Tree& tree, const std::deque<api::Event>& remembered) -> Result<api::Response> {
-                     const auto overlay = request.has_why() ? live.overlay(tree) : nullptr;
-                     const ClusterContext around{
-                         overlay ? *overlay : tree, members, wall_ms, loads, unsound, available_for};
-                     api::Response r;
-                     if (request.has_why()) {
-                       HOLDFAST_TRY(*r.mutable_explanation(), explain(around, request.why(), remembered));
-                       live.mark_unknown(tree, r.mutable_explanation());
-                     } else {
-                       HOLDFAST_TRY(*r.mutable_forecast(), forecast(around, request.what_if(), who));
-                     }
-                     return r;
-                   });
+  answer_elsewhere(
+      e,
+      [unsound = input.unsound, available_for = std::move(input.available_for), request = e.request,
+       who = e.who, members = around_.core.membership().view().set(), wall_ms = wall_ms_, loads = loads_now(),
+       live = around_.core.live_view(), facts = around_.core.live_facts()](
+          const Tree& tree, const std::deque<api::Event>& remembered) -> Result<api::Response> {
+        const auto overlay = request.has_why() ? live.overlay(tree) : nullptr;
+        const ClusterContext around{
+            overlay ? *overlay : tree, members, wall_ms, loads, unsound, available_for, {}, facts};
+        api::Response r;
+        if (request.has_why()) {
+          HOLDFAST_TRY(*r.mutable_explanation(), explain(around, request.why(), remembered));
+          live.mark_unknown(tree, r.mutable_explanation());
+        } else {
+          HOLDFAST_TRY(*r.mutable_forecast(), forecast(around, request.what_if(), who));
+        }
+        return r;
+      });
 }
 
 void ApiHandler::recheck(const ApiRequested& e) {
@@ -348,6 +356,8 @@ void ApiHandler::start(Call call) {
   call.planned_on = around_.updates.committed();
   CommandContext with = context(call.who);
   if (!call.plan) {
+    if (is_in(call.command.verb(), std::array{api::Command::NODE_STOP, api::Command::NODE_PAUSE}))
+      with.live = around_.core.live_facts();
     auto plan = plan_expected_command(around_.core.tree(), call.command, with);
     return order(std::move(call), std::move(plan));
   }
@@ -365,6 +375,7 @@ void ApiHandler::on_planned(const Planned& e) {
 }
 
 void ApiHandler::order(Call call, Result<CommandPlan> plan) {
+  if (plan && !plan->pending_checks.empty()) return await_checks(std::move(call), *plan);
   if (!plan || plan->transaction.changes_size() == 0) {
     if (call.retried) retrying_ = false;
     if (!plan) return answer_error(call.client, call.id, plan.error());
@@ -384,6 +395,15 @@ void ApiHandler::order(Call call, Result<CommandPlan> plan) {
                              return on_conflict(std::move(call), status.error());
                            answer_error(call.client, call.id, status.error());
                          });
+}
+
+void ApiHandler::await_checks(Call call, const CommandPlan& plan) {
+  if (std::exchange(call.retried, false)) retrying_ = false;
+  if (now_ < std::max(call.deadline, call.received + conflict_timeout))
+    return unchecked_.push_back({std::move(call), now_});
+  answer_error(call.client, call.id,
+               {ErrorCode::busy, 0, fmt::format("Cannot {}: {}", plan.cause, plan.pending_checks),
+                "Repeat the command with a longer --wait, or add --force"});
 }
 
 // A condition that the user gave fails in the next plan, because planning checks it.
@@ -470,6 +490,11 @@ bool ApiHandler::judge_waiting(Waiting& w) {
 
 void ApiHandler::on_time() {
   retry_conflicted();
+  while (!unchecked_.empty() && now_ >= unchecked_.front().since + checks_pause) {
+    Call call = std::move(unchecked_.front().call);
+    unchecked_.pop_front();
+    start(std::move(call));
+  }
   // A wait may examine all groups, and most steps change nothing that it depends on.
   const StateVersion state_version{around_.updates.committed(), around_.core.membership().view().epoch,
                                    around_.updates.ready()};
@@ -481,6 +506,7 @@ void ApiHandler::on_time() {
 Instant ApiHandler::next_deadline() const {
   Instant next = Instant::infinite();
   for (const auto& w : waiting_) next = std::min(next, w.check_at);
+  if (!unchecked_.empty()) next = std::min(next, unchecked_.front().since + checks_pause);
   if (!retrying_ && !conflicted_.empty()) next = std::min(next, conflicted_.front().since + conflict_pause);
   return next;
 }
@@ -496,6 +522,8 @@ void ApiHandler::close(const std::string& why, bool ended) {
   being_planned_.clear();
   for (const auto& [call, since] : conflicted_) answer_error(call.client, call.id, left.value());
   conflicted_.clear();
+  for (const auto& [call, since] : std::exchange(unchecked_, {}))
+    answer_error(call.client, call.id, left.value());
   for (const auto& w : waiting_) {
     const Wait& wait = w.plan.wait;
     const bool reached =

@@ -105,6 +105,7 @@ class ApiHandler {
   void take_command(const ApiRequested& e);
   void start(Call call);
   void order(Call call, Result<CommandPlan> plan);
+  void await_checks(Call call, const CommandPlan& plan);
   void on_conflict(Call call, const Error& error);
   void retry_conflicted();
   void committed(Waiting waiting);
@@ -122,6 +123,7 @@ class ApiHandler {
   // Retried in order, one at a time, so that the commands of this node do not invalidate each other again.
   std::deque<Conflicted> conflicted_;
   bool retrying_ = false;
+  std::deque<Conflicted> unchecked_;  // These commands wait for the checks of a standby.
 };
 
 }  // namespace holdfast::core

@@ -14,6 +14,7 @@
 #include "base/error.h"
 #include "base/ids.h"
 #include "core/commands/wait.h"
+#include "core/failover/placement/situation.h"
 #include "model/database/tree.h"
 #include "model/state/load.h"
 #include "proto/api.pb.h"
@@ -32,15 +33,19 @@ struct CommandContext {
   bool whole_configuration = false;
   // The batch names every change (Apply.complete), so a command changes no other object.
   bool complete = false;
+  LiveFacts live = {};
 };
 
 struct CommandPlan {
   Transaction transaction;  // Has no changes if the state is already as requested.
   std::string cause;        // "move group 'web' to node 'n2', asked by root via holdfast"
   Wait wait;
-  std::string text;                  // The result, such as the id of a new node.
-  std::string remark;                // An optional note for the user.
-  std::vector<std::string> stopped;  // The running groups that the command stops, other than those it names.
+  std::string text;                   // The result, such as the id of a new node.
+  std::string remark;                 // An optional note for the user.
+  std::vector<std::string> stopped;   // The running groups that the command stops, other than those it names.
+  std::vector<std::string> warnings;  // The risks for services. They are also in `remark`.
+  // If this is set, the caller must plan again later, because a standby may yet prove unfit.
+  std::string pending_checks;
 };
 
 // Returns invalid_argument, not_found, already_exists, permission, unsupported, full, or busy if the current

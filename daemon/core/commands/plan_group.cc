@@ -6,6 +6,7 @@
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
 #include "model/state/retries.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 
@@ -156,9 +157,10 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   for (const auto name : Names{node::Name, node::Paused, node::Draining, node::Stopping})
     rely_on(target.key, name);
   put(key, group::MoveTo, target.id.value);
-  for (const auto name : Names{group::MoveFailedOn, group::MoveReason}) drop(key, name);
+  drop(key, group::MoveReason);
+  failover::forget_failed_move(tree_, group, &edit_);
   for (const auto& follower : now.relations().of(group).followers)
-    drop(group_path(follower), group::MoveFailedOn);
+    failover::forget_failed_move(tree_, follower, &edit_);
   note_moves(now, {{group, target.id}});
   return {};
 }

@@ -12,6 +12,7 @@
 #include "model/relations/parallel.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 namespace {
@@ -134,31 +135,59 @@ Status Planner::node_add() {
   return {};
 }
 
-// Each running group of the node, or on its way there, needs another node.
-Status Planner::plan_drain(const NodeRecord& node, Wait::Kind kind) {
+// Refuses a departure that a service is known not to survive. Any other risk causes a warning or a wait.
+Status Planner::accept_risk(const std::string& group, const Takeover& takeover) {
+  const Risk& risk = *takeover.risk;
+  const bool is_known = risk.certainty == Risk::Certainty::known;
+  if (is_known && !command_.force()) {
+    const bool has_no_node = takeover.moves && takeover.to.is_none();
+    const std::string next = !risk.next.empty() ? risk.next
+                             : has_no_node      ? "Start or resume another node, or take the group offline"
+                                                : "Correct that, or take the group offline";
+    return refuse(ErrorCode::busy,
+                  fmt::format("{}: {}",
+                              has_no_node ? fmt::format("no other node can take group '{}'", group)
+                                          : fmt::format("group '{}' would not continue", group),
+                              risk.text),
+                  next + ". To proceed without the service, add --force");
+  }
+  if (risk.certainty != Risk::Certainty::unchecked)
+    add_warning(fmt::format("group '{}' {} not continue elsewhere: {}", group, is_known ? "would" : "may",
+                            risk.text));
+  else if (!command_.force())
+    plan_.pending_checks = risk.text;
+  return {};
+}
+
+Status Planner::plan_drain(const NodeRecord& node, Departure how) {
+  const Wait::Kind kind = how == Departure::stop ? Wait::Kind::node_gone : Wait::Kind::node_empty;
+  ClusterContext context = situation();
+  context.live = context_.live;
+  if (const auto risk = quorum_risk(context, NodeSet::of(node.id), how)) {
+    if (how == Departure::stop && !command_.force())
+      return refuse(ErrorCode::busy, risk->text,
+                    "Start the other nodes, and repair or add witnesses: holdfast quorum status. With "
+                    "--force, all groups stop when this machine is switched off");
+    add_warning(risk->text + ", so all groups stop if that machine is switched off");
+  }
   Situation now = situation();
-  auto groups = tree_.children("groups");
-  std::erase_if(groups, [&](const std::string& name) {
-    const auto group = failover::read_group(tree_, name);
-    return group.owner != node.id && group.move_to != node.id;
-  });
-  std::ranges::stable_sort(groups, {}, [&](const auto& name) { return now.relations().of(name).depth; });
   std::map<std::string, NodeId> destinations;
-  for (const auto& name : groups) {
-    if (failover::is_instance(tree_, name)) continue;
+  for (const auto& [name, takeover] : Takeovers(context).after(NodeSet::of(node.id), how)) {
     const auto group = failover::read_group(tree_, name);
-    const Admission admission = admit(now, {MoveKind::drain, name, NodeSet::of(node.id)});
     const bool runs = failover::is_running(tree_, name, context_.members) ||
                       (failover::should_run(tree_, name) && !group.maintenance &&
                        !lasting_hindrance(tree_, name, context_.members));
-    if (!admission && (runs || !group.repair.empty()) && !command_.force())
-      return admission.hint.empty()
-                 ? refuse(ErrorCode::busy, fmt::format("no other node can take group '{}'", name),
-                          "Start or resume another node, take the group offline, or add --force to leave it "
-                          "in place")
-                 : refuse(ErrorCode::busy, admission.text, admission.hint);
-    if (admission) now.assume(name, destinations[name] = admission.to);
-    if (!group.moving()) drop(group_path(name), group::MoveFailedOn);  // Each drain tries all nodes again.
+    const bool leaves = group.owner == node.id || group.move_to == node.id;
+    // A group that gives way to a rival stops by its own settings.
+    const bool gives_way = !leaves && takeover.moves;
+    if (takeover.risk && gives_way && runs)
+      add_warning(fmt::format("group '{}' must give way: {}", name, takeover.risk->text));
+    else if (takeover.risk && (runs || !group.repair.empty()))
+      RETURN_IF_ERROR(accept_risk(name, takeover));
+    if (!leaves) continue;
+    if (!takeover.to.is_none()) now.assume(name, destinations[name] = takeover.to);
+    // Each drain tries all nodes again.
+    if (!group.moving()) failover::forget_failed_move(tree_, name, &edit_);
     if (!runs) continue;
     plan_.wait.objects.push_back(name);
     await_return(name);
@@ -189,7 +218,7 @@ Status Planner::node_pause() {
                   "Pause the node without --drain");
   rely_on(node.key, node::Paused);
   put(node.key, node::Draining, 1);
-  return plan_drain(node, Wait::Kind::node_empty);
+  return plan_drain(node, Departure::drain);
 }
 
 Status Planner::node_resume() {
@@ -217,16 +246,10 @@ Status Planner::node_stop() {
   if (is_last)
     return refuse(ErrorCode::busy, "the node is the last running node",
                   "Stop the whole cluster with: holdfast cluster shutdown");
-  if (!command_.force()) {
-    if (majority_needs(tree_, context_.members, node.id))
-      return refuse(ErrorCode::busy, "the quorum needs the witness on this node",
-                    "Start the other nodes, and repair or add witnesses: holdfast quorum status. With "
-                    "--force, all groups stop when this machine is switched off");
-    require_same_majority(tree_, node.id, &edit_);
-  }
+  if (!command_.force()) require_same_majority(tree_, node.id, &edit_);
   edit_.require_key(node.key);
   put(node.key, node::Stopping, 1);
-  return plan_drain(node, Wait::Kind::node_gone);
+  return plan_drain(node, Departure::stop);
 }
 
 // Returns "INDEX PROPERTY KEY" for each list that names the node, and "NUMBER DefaultOwner KEY" for each

@@ -181,11 +181,11 @@ Status Planner::remove_relations_to_group() {
 }
 
 Status Planner::check_required_groups() {
+  const failover::Conditions conditions(tree_, context_.members);
   for (const auto& other : tree_.get(group_path(object_), group::Requires)) {
-    bool should_run = failover::should_run(tree_, other);
-    for (const NodeId node : context_.members)
-      should_run = should_run || failover::should_run(tree_, failover::group_on(tree_, other, node));
-    if (should_run) continue;
+    using Kind = failover::Hindrance::Kind;
+    const auto& down = conditions.of(other).down;
+    if (!down || (down->kind != Kind::not_wanted && down->kind != Kind::failed)) continue;
     const std::string cause = fmt::format("the required group '{}' is offline or has failed", other);
     if (!command_.force())
       return refuse(ErrorCode::busy, cause,

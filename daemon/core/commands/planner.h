@@ -13,6 +13,7 @@
 #include "core/commands/object_lookup.h"
 #include "core/commands/plan.h"
 #include "core/failover/placement/admission.h"
+#include "core/failover/takeover/takeovers.h"
 #include "model/properties/property.h"
 #include "model/schema/objects.h"
 #include "model/state/nodes.h"
@@ -47,7 +48,8 @@ class Planner {
   Status node_stop();
   Status node_evict();
   void free_group(const std::string& group, NodeId node);
-  Status plan_drain(const NodeRecord& node, Wait::Kind kind);
+  Status plan_drain(const NodeRecord& node, Departure how);
+  Status accept_risk(const std::string& group, const Takeover& takeover);
   std::vector<std::string> places_of(const NodeRecord& node) const;
   void take_former_places(NodeId now);
   void take_former_place(NodeId now, const std::string& place);
@@ -107,6 +109,7 @@ class Planner {
   Status check_claim(const std::string& group, const std::string& type);
   Status check_can_stop(const std::vector<std::string>& resources);
   void add_remark(const std::string& text) { append_item(plan_.remark, "; ", text); }
+  void add_warning(const std::string& text) { add_remark("Warning: " + plan_.warnings.emplace_back(text)); }
   Status resource_online();
   Status choose_survivor(const std::string& disk);  // plan_storage.cc
   Status check_new_device_of_half(const std::string& mirror);

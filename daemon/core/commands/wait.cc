@@ -412,14 +412,32 @@ WaitResult judge_object(const Tree& tree, NodeSet members, const Wait& wait) {
   return failed("unknown kind of wait");
 }
 
+// Names the cause of a start that is pending, and ends the wait if only a command can help.
+WaitResult with_hindrance(const Tree& tree, NodeSet members, const Wait& wait, WaitResult result) {
+  using Kind = failover::Hindrance::Kind;
+  const bool of_resource = wait.kind == Wait::Kind::resource_online;
+  if (!of_resource && wait.kind != Wait::Kind::group_online && wait.kind != Wait::Kind::group_owner)
+    return result;
+  const std::string group = of_resource ? tree.get(resource_path(wait.object), resource::Group) : wait.object;
+  if (failover::is_parallel(tree, group)) return result;
+  const auto found = start_hindrance(Situation({tree, members, UINT64_MAX - 1}), group);
+  if (!found) return result;
+  if (!is_in(found->kind,
+             std::array{Kind::cluster_maintenance, Kind::group_maintenance, Kind::resource_maintenance}))
+    return found->kind == Kind::dependency || found->kind == Kind::required ? pending(found->text()) : result;
+  // The maintenance of one resource delays only that resource and its dependents.
+  if (found->kind == Kind::resource_maintenance && found->group == group &&
+      (of_resource ? found->detail != wait.object && !is_in(found->detail, providers_of(tree, wait.object))
+                   : wait.kind == Wait::Kind::group_owner && failover::read_group(tree, group).moving()))
+    return result;
+  return failed(found->text() + ". The command takes effect when the maintenance ends");
+}
+
 }  // namespace
 
 WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait) {
   WaitResult own = judge_object(tree, members, wait);
-  if (own.kind == WaitResult::Kind::pending &&
-      (wait.kind == Wait::Kind::group_online || wait.kind == Wait::Kind::group_owner) &&
-      failover::read_group(tree, wait.object).maintenance)
-    own.why += ". The command takes effect when the maintenance of the group ends";
+  if (own.kind == WaitResult::Kind::pending) own = with_hindrance(tree, members, wait, std::move(own));
   return own.kind == WaitResult::Kind::reached ? others_run(tree, members, wait) : own;
 }
 

@@ -3,11 +3,12 @@
 #include <algorithm>
 
 #include "base/text/shell_word.h"
+#include "core/explain/explain_protection.h"
 #include "core/explain/explain_relations.h"
-#include "core/failover/placement/admission.h"
 #include "core/failover/placement/history.h"
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
+#include "core/failover/placement/start_hindrance.h"
 #include "core/failover/scheduler/decision.h"
 #include "core/fencing/fencing_status.h"
 #include "model/properties/fields.h"
@@ -18,7 +19,6 @@
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
-#include "model/state/node_maintenance.h"
 #include "model/state/readiness.h"
 
 namespace holdfast::core {
@@ -49,41 +49,6 @@ std::string lacked_by_members(const ClusterContext& around, const std::string& g
   return out;
 }
 
-// Returns why the whole group may not run now, or an empty string.
-std::string group_start_problem(const ClusterContext& around, const std::string& group) {
-  const Tree& tree = around.tree;
-  const Tree::Key& key = tree.key(group_path(group));
-  const NodeId owner{key.get(group::Owner)};
-  if (tree.get("cluster", cluster::Maintenance))
-    return "the cluster is in maintenance, so no resource is started or moved";
-  if (key.get(group::Maintenance))
-    return fmt::format("group '{}' is in maintenance, so its resources are not started or moved", group);
-  if (key.get(group::Failed))
-    return key.text(group::Reason, fmt::format("group '{}' has failed", group)) +
-           lacked_by_members(around, group);
-  if (!around.members.contains(owner) && in_maintenance(tree, owner))
-    return fmt::format("the owner '{}' is away in maintenance {}", node_name(tree, owner),
-                       maintenance_end(tree, owner));
-  if (!around.members.contains(owner))
-    return key.text(group::Reason, fmt::format("no node owns group '{}'", group));
-  if (key.get(group::MoveTo) != 0)
-    return fmt::format("group '{}' is being moved to '{}'", group,
-                       node_name(tree, NodeId{key.get(group::MoveTo)}));
-  if (tree.get(node_path(owner), node::Stopping))
-    return fmt::format("the owner '{}' is leaving the cluster", node_name(tree, owner));
-  const auto facts = failover::read_group(tree, group);
-  const auto resources = tree.resources_of(group);
-  if (!failover::is_stopped(tree, resources, around.members)) return {};
-  if (failover::cold_start_wait(tree, facts, around.wall_ms).ns > 0) return key.get(group::Reason);
-  if (const auto ban = start_ban(around, facts, resources); !ban.empty())
-    return fmt::format("the owner '{}' {}", node_name(tree, owner), ban);
-  if (const auto other = failover::awaited_group(tree, facts, around.members, {}, around.wall_ms);
-      !other.empty())
-    return fmt::format("group '{}' starts after group '{}', which is {}", group, other,
-                       std::string(to_string(derive_group_state(tree, other, around.members))));
-  return {};
-}
-
 void say_why_not_online(const ClusterContext& around, const std::string& resource,
                         google::protobuf::RepeatedPtrField<std::string>* because) {
   const Tree& tree = around.tree;
@@ -107,8 +72,10 @@ void say_why_not_online(const ClusterContext& around, const std::string& resourc
     if (!is_in(cause, *because)) *because->Add() = cause;
     return;
   }
-  if (key.get(resource::Maintenance))
-    *because->Add() = fmt::format("{} is in maintenance, so it is not started or restarted", name);
+  const failover::Hindrance maintenance{failover::Hindrance::Kind::resource_maintenance, group.name,
+                                        resource};
+  if (key.get(resource::Maintenance) && !is_in(maintenance.text(), *because))
+    *because->Add() = maintenance.text();
   for (const auto& dependency : key.get(resource::Dependencies)) {
     std::string missing;
     for (const auto& provider : failover::alternatives(dependency)) {
@@ -246,23 +213,30 @@ Result<api::Explanation> explain(const ClusterContext& around, const api::WhyReq
   for (const auto& name : resource.empty() ? resources : std::vector<std::string>{resource})
     for (const auto& note : failover::read_left(tree, name))
       out.add_because(failover::left_text(tree, around.members, name, note));
+  Takeovers takeovers(around);
+  const Situation& now = takeovers.situation();
   if (failover::is_parallel(tree, group)) {
     if (resources.empty()) out.add_because("the group has no resources");
     explain_instances(around, group, &out);
+    explain_protection(takeovers, group, &out);
     return out;
   }
   explain_relations(around, group, &out);
   if (!online) {
-    if (const auto readiness_problem = group_start_problem(around, group); !readiness_problem.empty())
-      out.add_because(readiness_problem);
+    if (const auto hindrance = start_hindrance(now, group)) {
+      const bool has_failed = hindrance->kind == failover::Hindrance::Kind::failed;
+      if (const std::string text = hindrance->text() + (has_failed ? lacked_by_members(around, group) : "");
+          !is_in(text, out.because()))
+        out.add_because(text);
+    }
     if (resources.empty()) out.add_because("the group has no resources");
     for (const auto& name : resource.empty() ? resources : std::vector<std::string>{resource})
       say_why_not_online(around, name, out.mutable_because());
   }
   explain_fencing(tree, around.members, around.wall_ms, group, &out);
-  const Situation now(around);
   explain_decision(now, group, &out);
   fill_nodes(now, group, &out);
+  explain_protection(takeovers, group, &out);
   fill_moves(tree, group, &out);
   fill_happened(tree, group, resource.empty() ? resources : std::vector<std::string>{resource}, remembered,
                 &out);

@@ -19,8 +19,7 @@ void explain_relations(const ClusterContext& around, const std::string& group, a
   };
   const bool stopped = is_stopped(group);
   if (failover::should_run(tree, group)) {
-    if (const auto cause = stopped ? state.start_hindrance(group) : state.stop_cause(group))
-      out->add_because(cause->text());
+    if (const auto& cause = state.stop_cause(group); cause && !stopped) out->add_because(cause->text());
     for (const auto& other : relations.of(group).displaces)
       if (stopped && failover::read_group(tree, other).owner == facts.owner && !is_stopped(other))
         out->add_because(fmt::format("the group starts after group '{}' has stopped (ApartFrom)", other));

@@ -5,12 +5,16 @@
 #include "base/version.h"
 #include "core/commands/plan.h"
 #include "core/failover/placement/admission.h"
+#include "core/failover/placement/failover_time.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/placement/relation_state.h"
+#include "core/failover/placement/start_hindrance.h"
 #include "core/failover/scheduler/decision.h"
+#include "core/failover/takeover/takeovers.h"
 #include "core/fencing/fencing_status.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
+#include "model/properties/timing.h"
 #include "model/quorum/witnesses.h"
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"
@@ -25,6 +29,12 @@ using namespace objects;
 constexpr Duration horizon = Duration::seconds(600);
 constexpr int turns_max = 200;  // A scheduler bug must not cause an endless loop.
 
+bool has_outage(const api::Forecast& forecast, const std::string& group) {
+  const std::string service = failover::definition_name(group);
+  return std::ranges::any_of(forecast.outages(),
+                             [&](const auto& outage) { return outage.group() == service; });
+}
+
 // The simulated cluster. It commits updates at once, and its owners always release and start their groups.
 class ImaginedCluster {
  public:
@@ -34,11 +44,14 @@ class ImaginedCluster {
 
   Status command(const api::Command& command, const std::string& who, api::Forecast* out) {
     CommandContext context{now_.members.lowest(), now_.members, {}, now_.wall_ms, who, around_.load_of};
+    context.live = around_.live;
     for (NodeId id : now_.members) context.version_max[id] = protocol_version_max;
     HOLDFAST_TRY(const CommandPlan plan, plan_command(tree_, command, context));
     RETURN_IF_ERROR(tree_.check(plan.transaction));
     apply(plan.transaction);
     for (const auto& group : plan.stopped) out->add_stopped(group);
+    for (const auto& warning : plan.warnings) out->add_warnings(warning);
+    if (!plan.pending_checks.empty()) out->set_pending_checks(plan.pending_checks);
     for (const NodeId id : now_.members)
       if (around_.tree.get(node_path(id), node::Draining) && !tree_.get(node_path(id), node::Draining))
         now_.available_for[id] = {};
@@ -74,18 +87,14 @@ class ImaginedCluster {
   }
   // Names the running groups that their relations stop, or restart on the same node.
   void warn_of_interruptions(api::Forecast* out) const {
-    const failover::Relations relations(tree_);
-    failover::RelationState related(tree_, relations, now_.members, wall_time_ms());
+    const Situation now(now_);
     for (const auto& [name, first_cause] : interruptions_) {
       if (failover::is_stopped(around_.tree, around_.tree.resources_of(name), around_.members) ||
-          !failover::should_run(tree_, name))
+          !failover::should_run(tree_, name) || has_outage(*out, name))
         continue;
       const auto group = failover::read_group(tree_, name);
-      if (const auto& cause = related.stop_cause(name))
-        out->add_warnings(fmt::format("group '{}' would stay offline: {}", name, cause->text()));
-      else if (const std::string ban = start_ban(now_, group, tree_.resources_of(name)); !ban.empty())
-        out->add_warnings(fmt::format("group '{}' would stay offline: node '{}' {}", name,
-                                      node_name(tree_, group.owner), ban));
+      if (const auto hindrance = start_hindrance(now, name))
+        out->add_warnings(fmt::format("group '{}' would stay offline: {}", name, hindrance->text()));
       else if (group.owner.value == around_.tree.get(group_path(name), group::Owner))
         out->add_warnings(fmt::format("group '{}' would restart: {}", name, first_cause));
     }
@@ -172,6 +181,24 @@ Result<NodeSet> named(const Tree& tree, const google::protobuf::RepeatedPtrField
   return out;
 }
 
+// A change voids the evidence of the nodes, but they would have checked it by the time of a failure.
+void add_outages(const ClusterContext& before, NodeSet lost, bool is_changed, api::Forecast* out) {
+  for (const auto& [group, takeover] : Takeovers(before).after(lost, Departure::failure)) {
+    const auto& risk = takeover.risk;
+    const bool is_unchecked = risk && risk->certainty == Risk::Certainty::unchecked;
+    if (!risk || (is_unchecked && is_changed) || !failover::is_running(before.tree, group, before.members))
+      continue;
+    api::ForecastOutage& outage = *out->add_outages();
+    outage.set_group(group);
+    outage.set_cause(risk->text);
+    outage.set_is_being_checked(is_unchecked);
+    if (!risk->is_of_quorum)
+      out->add_warnings(fmt::format("group '{}' would {}: {}", group,
+                                    risk->certainty == Risk::Certainty::known ? "stay offline" : "be at risk",
+                                    risk->text));
+  }
+}
+
 void add_loss_of_quorum(const Tree& tree, api::Forecast* out) {
   out->add_warnings("the quorum would lose its majority, so all groups would stop");
   for (const auto& group : tree.children("groups")) {
@@ -198,7 +225,17 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
   if (after.empty())
     return fail(ErrorCode::busy,
                 "Cannot show a preview: no node would be left, so every group would be down");
-  if (!keeps_majority(around.tree, gone - back, back - around.members)) {
+  const NodeSet lost = (gone & around.members) - back;
+  ClusterContext before{cluster.database(), around.members | back, cluster.wall_time_ms(), around.load_of};
+  before.live = around.live;
+  // A node that starts brings its witness back.
+  const bool starts_node = !(back - around.members).empty();
+  if (starts_node) before.live = {};
+  const bool keeps_quorum = keeps_majority(around.tree, gone - back, back - around.members) &&
+                            (starts_node || lost.empty() || !quorum_risk(before, lost, Departure::failure));
+  if (!lost.empty() && !(starts_node && keeps_quorum && quorum_risk(before, lost, Departure::failure)))
+    add_outages(before, lost, starts_node || !supposed.commands().empty(), &out);
+  if (!keeps_quorum) {
     out.set_wall_time_ms(cluster.wall_time_ms());
     add_loss_of_quorum(around.tree, &out);
     return out;
@@ -208,6 +245,7 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
   cluster.play();
 
   out.set_wall_time_ms(cluster.wall_time_ms());
+  const Timing timing = timing_from(around.tree);
   for (const auto& group : cluster.database().children("groups")) {
     const std::string key = group_path(group);
     const Tree& now = cluster.database();
@@ -215,10 +253,11 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
     const NodeId from{around.tree.get(key, group::Owner)}, to{now.get(key, group::Owner)};
     const bool homeless = !to.is_none() && !after.contains(to);
     if (from == to && !homeless) {
-      out.add_unchanged(group);
+      if (!has_outage(out, group)) out.add_unchanged(group);
       continue;
     }
-    for (const auto& resource : around.tree.resources_of(group))
+    for (const auto& resource :
+         has_outage(out, group) ? std::vector<std::string>() : around.tree.resources_of(group))
       if (auto unsaved = unsaved_warning(around.tree, resource, around.tree.get(key, group::Generation));
           !unsaved.empty())
         out.add_warnings(std::move(unsaved));
@@ -227,6 +266,10 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
     move->set_from(from.is_none() ? "" : node_name(now, from));
     move->set_to(homeless ? "" : node_name(now, to));
     move->set_reason(now.get(key, group::Reason));
+    if (const auto time = lost.contains(from) && !homeless
+                              ? expected_failover(around.tree, timing, around.tree.resources_of(group))
+                              : std::nullopt)
+      move->set_failover_ms(static_cast<uint32_t>(std::min<int64_t>(time->ms(), UINT32_MAX)));
   }
   cluster.warn_of_interruptions(&out);
   return out;

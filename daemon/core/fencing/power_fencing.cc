@@ -8,6 +8,7 @@
 #include "model/quorum/witnesses.h"
 #include "model/schema/objects.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 namespace {
@@ -144,9 +145,8 @@ void PowerFencing::request(NodeId node, const std::string& cause, Instant now) {
     edit.set(key, node::FencedAsMember, true).set(key, node::Draining, true);
     // Like every drain, this one tries all nodes again.
     tree.visit_children("groups", [&](std::string_view group, const Tree::Key& values) {
-      if (values.get(group::Owner) == node.value && values.get(group::MoveTo) == 0 &&
-          values.get(group::MoveFailedOn) != 0)
-        edit.require_key(group_path(group)).unset(group_path(group), group::MoveFailedOn);
+      if (values.get(group::Owner) == node.value && values.get(group::MoveTo) == 0)
+        failover::forget_failed_move(tree, std::string(group), &edit);
     });
   }
   propose(edit, fmt::format("fence node '{}': {}", name, cause), now,

@@ -65,7 +65,7 @@ GroupCondition Conditions::read(const std::string& group) const {
     if (!wanted.contains(name)) continue;
     is_any_online = is_any_online || resource.run == Run::online || resource.in_maintenance;
     is_interrupted = is_interrupted || resource.is_interrupted();
-    if (resource.has_failed() && !resource.may_fail_over && !resource.in_maintenance && !resource.is_excused)
+    if (resource.run == Run::failed_in_place && !resource.in_maintenance && !resource.is_excused)
       found.down = {Kind::failed_in_place, group, name};
   }
   const bool has_owner = members_.contains(facts.owner) || in_maintenance(tree_, facts.owner);

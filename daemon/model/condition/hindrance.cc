@@ -50,4 +50,9 @@ std::string Hindrance::text() const {
   return "the group cannot start";
 }
 
+std::string Hindrance::wait_text() const {
+  return fmt::format("would wait for group '{}', which is not {}", group,
+                     kind == Kind::required ? "completely online (Requires)" : "online (Dependencies)");
+}
+
 }  // namespace holdfast::core::failover

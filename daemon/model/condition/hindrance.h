@@ -34,8 +34,10 @@ struct Hindrance {
   std::string detail = {}, node = {};
   bool needs_command = false;  // Waiting does not help, unless a node returns or a retry succeeds.
 
-  // This is the only wording of a hindrance.
+  // These are the only wordings of a hindrance.
   std::string text() const;
+  // For `required` and `dependency`, returns a predicate of the hindered group: "would wait for …".
+  std::string wait_text() const;
 };
 
 }  // namespace holdfast::core::failover

@@ -126,6 +126,10 @@ inline constexpr Duration disk_heartbeat_stale_after = disk_heartbeat_interval *
 // neither the quorum owner nor a majority, and two steps if it is a minority.
 inline constexpr Duration arbitration_delay_step = Duration::milliseconds(150);
 inline constexpr Duration arbitration_delay_max = arbitration_delay_step * 3;
+// False if the failure of one node can outlast the leases of the other nodes.
+constexpr bool has_margin_for_regroup(const Timing& t) {
+  return t.lease_margin >= t.heartbeat_interval + arbitration_delay_step + regroup_tick * 3;
+}
 // A partition without a majority that has lost its connectivity waits this long instead, plus the step for
 // the quorum owner. The nodes detect a partition up to one heartbeat interval apart.
 constexpr Duration poor_connectivity_delay(const Timing& t) {

@@ -266,7 +266,7 @@ constexpr Relation cautions[] = {
    [](const Timing& t) { return starved_after(t) + t.heartbeat_interval * 2 <= t.heartbeat_timeout; }},
   {"M ≥ I + arbitration_delay_step + 3 × regroup_tick",
    "the failure of one node may briefly suspend virtual IPs and programs on the other nodes, and restart agents that cannot be frozen",
-   [](const Timing& t) { return t.lease_margin >= t.heartbeat_interval + arbitration_delay_step + regroup_tick * 3; }},
+   has_margin_for_regroup},
   {"L ≥ echo_age_max + I + grant_pace",
    "one lost or late heartbeat may briefly suspend virtual IPs and programs, and restart agents that cannot be frozen",
    [](const Timing& t) { return lease(t) >= echo_age_max(t) + t.heartbeat_interval + grant_pace(t, false); }},

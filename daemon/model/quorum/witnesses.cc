@@ -31,7 +31,8 @@ NodeId host_of(const Tree& tree, const std::string& device) {
   return {};
 }
 
-bool majority_works(const Tree& tree, const std::vector<std::string>& set, NodeSet off, NodeSet started) {
+bool majority_works(const Tree& tree, const std::vector<std::string>& set, NodeSet off, NodeSet started,
+                    std::vector<std::string> broken = {}) {
   std::vector<std::string> working;
   for (const auto& device : set) {
     const NodeId host = host_of(tree, device);
@@ -40,7 +41,7 @@ bool majority_works(const Tree& tree, const std::vector<std::string>& set, NodeS
     if (!is_in(device, tree.get("cluster", returns ? cluster::LostWitnesses : cluster::FailedWitnesses)))
       working.push_back(device);
   }
-  const auto broken = tree.get("cluster", cluster::BrokenWitnessPaths);
+  for (auto& path : tree.get("cluster", cluster::BrokenWitnessPaths)) broken.push_back(std::move(path));
   const NodeSet remaining = node_ids(tree) - off;
   for (const NodeId node : remaining) {
     const auto is_reached = [&](const std::string& device) {
@@ -79,9 +80,11 @@ std::string witness_on(const std::string& node) {
   return std::string(node_witness_prefix) + node;
 }
 
-bool keeps_majority(const Tree& tree, NodeSet off, NodeSet started) {
-  return std::ranges::all_of(witness_sets(tree),
-                             [&](const auto& set) { return majority_works(tree, set, off, started); });
+bool keeps_majority(const Tree& tree, NodeSet off, NodeSet started,
+                    const std::vector<std::string>& broken_paths) {
+  return std::ranges::all_of(witness_sets(tree), [&](const auto& set) {
+    return majority_works(tree, set, off, started, broken_paths);
+  });
 }
 
 NodeSet lasting_members(const Tree& tree, NodeSet members) {

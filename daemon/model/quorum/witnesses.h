@@ -23,8 +23,9 @@ std::vector<std::string> witnesses_of(const Tree& tree);
 std::string witness_on(const std::string& node);
 
 // True if a node would reach a majority with the machines `off` switched off, and the machines `started`
-// running. During a change, both sets need a majority.
-bool keeps_majority(const Tree& tree, NodeSet off, NodeSet started = {});
+// running. During a change, both sets need a majority. `broken_paths` adds to BrokenWitnessPaths.
+bool keeps_majority(const Tree& tree, NodeSet off, NodeSet started = {},
+                    const std::vector<std::string>& broken_paths = {});
 // Returns the members that are neither stopping nor about to be fenced.
 NodeSet lasting_members(const Tree& tree, NodeSet members);
 // True if the witness on `node` works, and the others are not a majority, or if only `node` reaches a

@@ -50,6 +50,19 @@ bool failure_moves_group(const Tree& tree, const GroupFacts& group, const Resour
          !is_in(resource.name, tree.get(group_path(group.name), group::FailedBeforeMove));
 }
 
+void note_failed_move(const std::string& group, const FailedMove& move, Edit* edit) {
+  const std::string path = group_path(group);
+  edit->set(path, group::MoveFailedOn, move.nodes.bits())
+      .set(path, group::MoveFailure, move.text)
+      .set(path, group::MoveFailedAt, move.wall_ms);
+}
+
+void forget_failed_move(const Tree& tree, const std::string& group, Edit* edit) {
+  const std::string path = group_path(group);
+  for (const auto name : Names{group::MoveFailedOn, group::MoveFailure, group::MoveFailedAt})
+    if (tree.find_value(path, name) != nullptr) edit->require_key(path).unset(path, name);
+}
+
 StartSettings start_settings(const Tree& tree, const std::string& resource) {
   StartSettings settings;
   const Tree::Key& key = tree.key(resource_path(resource));

@@ -25,6 +25,16 @@ uint64_t restart_request(const Tree& tree, const Tree::Key& resource);
 // Whether the group must leave its node after this resource has used up its restarts.
 bool failure_moves_group(const Tree& tree, const GroupFacts& group, const ResourceFacts& resource);
 
+// The notes of a failed planned move keep a drain or poor connectivity from trying the same node again.
+struct FailedMove {
+  NodeSet nodes;
+  std::string text;
+  uint64_t wall_ms = 0;
+};
+void note_failed_move(const std::string& group, const FailedMove& move, Edit* edit);
+// Adds no change if the group has no such notes.
+void forget_failed_move(const Tree& tree, const std::string& group, Edit* edit);
+
 // The values that take effect only when the resource starts, by property name.
 using StartSettings = std::map<std::string, std::string>;
 StartSettings start_settings(const Tree& tree, const std::string& resource);

@@ -109,10 +109,10 @@ void Executor::end_supervision(Edit& edit, const failover::GroupFacts& group,
            all_have_lasted(time);
   };
   end_outage_or_attempt(edit, tree, group, has_recovered);
-  if (ends_move) edit.require_unchanged(path, Sequence{key.newest_below});
-  for (const auto name : Names{group::ReturnTo, group::MoveFailedOn, group::MoveFailure, group::MoveFailedAt,
-                               group::FailedBeforeMove})
-    if (ends_move && key.find(name) != nullptr) edit.unset(path, name);
+  if (!ends_move) return;
+  edit.require_unchanged(path, Sequence{key.newest_below}).unset(path, group::ReturnTo);
+  if (key.find(group::FailedBeforeMove) != nullptr) edit.unset(path, group::FailedBeforeMove);
+  failover::forget_failed_move(tree, group.name, &edit);
 }
 
 void Executor::add_pending_changes(Edit& edit, const std::string& resource) {

@@ -8,6 +8,8 @@
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/placement/relation_state.h"
+#include "core/failover/placement/start_hindrance.h"
+#include "model/fencing/resets.h"
 #include "model/properties/bounds.h"
 #include "model/relations/parallel.h"
 #include "model/state/group_state.h"
@@ -70,21 +72,51 @@ std::optional<Admission> refused_by_unit(const Situation& now, const Move& move,
   return std::nullopt;
 }
 
+// The groups that a move of the leader restarts: its unit first, and then their dependents.
+std::vector<std::string> restarted_by_move(const Situation& now, const std::string& leader) {
+  std::vector<std::string> groups = now.relations().unit_of(leader);
+  std::set<std::string> seen(groups.begin(), groups.end());
+  for (size_t i = 0; i < groups.size(); ++i)
+    for (const auto& dependent : now.relations().of(groups[i]).dependents)
+      if (seen.insert(dependent).second) groups.push_back(dependent);
+  return groups;
+}
+
 // Each move restarts the wait of a group for its Dependencies.
 std::string dependency_problem(const Situation& now, const GroupFacts& leader) {
-  std::vector<std::string> unit = now.relations().unit_of(leader.name);
-  std::set<std::string> seen(unit.begin(), unit.end());
-  for (size_t i = 0; i < unit.size(); ++i)
-    for (const auto& dependent : now.relations().of(unit[i]).dependents)
-      if (seen.insert(dependent).second) unit.push_back(dependent);
-  for (const auto& name : unit) {
+  for (const auto& name : restarted_by_move(now, leader.name)) {
     const std::string awaited =
         failover::awaited_group(now.tree, failover::read_group(now.tree, name), now.members, {}, now.wall_ms);
     if (!awaited.empty() && failover::should_run(now.tree, name))
-      return fmt::format("group '{}' would wait for group '{}', which is not online (Dependencies)", name,
-                         awaited);
+      return fmt::format("group '{}' {}", name,
+                         failover::Hindrance{failover::Hindrance::Kind::dependency, awaited}.wait_text());
   }
   return {};
+}
+
+// A wait is not a failure, so the group would never go back. Returns the nodes on which a running service
+// would wait after a planned move.
+UnsuitableNodes nodes_with_waits(const Situation& now, const Move& move, const GroupFacts& moved) {
+  UnsuitableNodes nodes;
+  const bool is_optional = is_kind(move, {separation, failback});
+  if (move.is_forced || !(is_optional || is_kind(move, {drain, command})) ||
+      stops_its_groups(now.tree, moved.owner) || !now.relations().of(moved.name).leader.empty())
+    return nodes;
+  const auto restarted = restarted_by_move(now, moved.name);
+  for (const auto& name : restarted) {
+    const GroupFacts group = failover::read_group(now.tree, name);
+    if ((group.dependencies.empty() && now.relations().of(name).required.empty()) ||
+        !now.conditions().of(name).serves || !now.conditions().of(name).runs)
+      continue;
+    const bool moves = now.relations().placed_with(name) == moved.name;
+    for (const NodeId node : now.members - NodeSet::of(moved.owner))
+      if (const auto wait = awaited_on(now, group, moves ? node : group.owner, restarted);
+          wait && (wait->needs_command || is_optional))
+        nodes.try_emplace(node, name == moved.name ? wait->wait_text()
+                                                   : fmt::format("would stop group '{}', which {}", name,
+                                                                 wait->wait_text()));
+  }
+  return nodes;
 }
 
 // Returns why the follower has no right to move its leader, or an empty string.
@@ -225,8 +257,11 @@ Admission choose_node(const Situation& now, const Move& move, const GroupFacts& 
   if ((may_undo && recent_failovers(now.tree.key(group_path(moved.name)), now.wall_ms) != 0) ||
       is_kind(move, {follower_room, separation}))
     failed_on = failed_on | failover::recent_failures(now.tree, moved.name, now.wall_ms);
+  UnsuitableNodes unsuitable = nodes_with_waits(now, move, moved);
+  const bool would_wait = unsuitable.contains(move.to) && question.nodes.front().fitness.ok();
+  unsuitable.insert(move.unsuitable.begin(), move.unsuitable.end());
   for (auto& node : question.nodes) {
-    if (const auto why = move.unsuitable.find(node.id); why != move.unsuitable.end() && node.fitness.ok())
+    if (const auto why = unsuitable.find(node.id); why != unsuitable.end() && node.fitness.ok())
       node.fitness = {Unfit::unsuitable, why->second};
     const bool is_optional = is_kind(move, {retry, follower_room, separation, failback});
     if (!node.fitness.ok() || !(is_optional || failed_on.contains(node.id))) continue;
@@ -242,6 +277,7 @@ Admission choose_node(const Situation& now, const Move& move, const GroupFacts& 
   const bool is_given = !move.to.is_none();
   return {.to = placement.chosen,
           .text = is_given ? fmt::format("node '{}' {}", first.name, first.why) : placement.text(),
+          .hint = would_wait ? "Bring that group online first, or add --force" : "",
           .question = is_given || placement.chosen.is_none() ? "" : to_text(question),
           .moves_leader = for_follower,
           .ask_again_after = ask_again_after};

@@ -27,14 +27,18 @@ class Schedule {
     const Tree::Key& key = tree_.key(resource_path(name));
     measured_ = measured_ && key.find(resource::OnlineMs) != nullptr;
     const auto facts = failover::read_resource(tree_, name);
-    Duration begins = detection_max(timing_) + failover::read_group(tree_, facts.group).start_delay;
-    begins = std::max(begins + reset_wait_of(tree_, facts.group), awaited_until(facts.group));
+    Duration begins = begins_after(facts.group);
     if (!failover::guarded(tree_, facts)) begins = std::max(begins, takeover_unguarded_from(timing_));
     if (failover::is_unfenced_mount(tree_, name))
       begins = std::max(begins, takeover_unguarded_from(timing_) + terminate_max);
     for (const auto& provider : facts.dependencies) begins = std::max(begins, online_after(provider));
     return known->second =
                begins + Duration::milliseconds(static_cast<uint32_t>(key.get(resource::OnlineMs)));
+  }
+  Duration begins_after(const std::string& group) {
+    return std::max(
+        detection_max(timing_) + failover::read_group(tree_, group).start_delay + reset_wait_of(tree_, group),
+        awaited_until(group));
   }
 
  private:
@@ -46,10 +50,11 @@ class Schedule {
     Duration until;
     if (!key.get(group::SameNodeAs).empty())
       until = detection_max(timing_) + reset_wait_of(tree_, failover::leader_of(tree_, group));
-    for (const auto& other : failover::read_group(tree_, group).dependencies)
-      if (tree_.get(group_path(other), group::Owner) == key.get(group::Owner))
-        for (const auto& resource : tree_.resources_of(other))
-          until = std::max(until, online_after(resource));
+    for (const auto& field : {group::Dependencies, group::Requires})
+      for (const auto& other : key.get(field))
+        if (tree_.get(group_path(other), group::Owner) == key.get(group::Owner))
+          for (const auto& resource : tree_.resources_of(other))
+            until = std::max(until, online_after(resource));
     return known->second = until;
   }
 
@@ -73,6 +78,10 @@ std::optional<Duration> expected_failover(const Tree& tree, const Timing& timing
   }
   if (last.ns == 0 || !schedule.measured()) return std::nullopt;
   return last;
+}
+
+Duration expected_wait(const Tree& tree, const Timing& timing, const std::string& group) {
+  return Schedule(tree, timing).begins_after(group) - detection_max(timing);
 }
 
 }  // namespace holdfast::core

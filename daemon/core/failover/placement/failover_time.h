@@ -15,4 +15,7 @@ namespace holdfast::core {
 std::optional<Duration> expected_failover(const Tree& tree, const Timing& timing,
                                           const std::vector<std::string>& resources);
 
+// The part of that time for which the group only waits: for AwaitReset, GroupStartDelay or other groups.
+Duration expected_wait(const Tree& tree, const Timing& timing, const std::string& group);
+
 }  // namespace holdfast::core

@@ -9,8 +9,8 @@
 
 namespace holdfast::core {
 
-NodeId PlacementSnapshot::node_of(const std::string& group) const {
-  const auto found = groups_.find(relations_.placed_with(group));
+NodeId PlacementSnapshot::next_owner_of(const std::string& group) const {
+  const auto found = groups_.find(group);
   return found == groups_.end() ? NodeId() : found->second.at;
 }
 

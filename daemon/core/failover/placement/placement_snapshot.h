@@ -52,7 +52,9 @@ class PlacementSnapshot {
   // Returns the first of the groups that takes room on the node, or an empty string.
   std::string first_on(const std::vector<std::string>& groups, NodeId node) const;
   // For a follower, returns the node of its leader.
-  NodeId node_of(const std::string& group) const;
+  NodeId node_of(const std::string& group) const { return next_owner_of(relations_.placed_with(group)); }
+  // Returns none if that node is not a member.
+  NodeId next_owner_of(const std::string& group) const;
 
  private:
   struct GroupHere {

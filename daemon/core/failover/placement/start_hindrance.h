@@ -13,4 +13,13 @@ namespace holdfast::core {
 std::optional<failover::Hindrance> lasting_hindrance(const Tree& tree, const std::string& group,
                                                      NodeSet members, uint64_t wall_ms = UINT64_MAX - 1);
 
+// Returns the first reason why the group, or a part of it, does not start on its owner now.
+std::optional<failover::Hindrance> start_hindrance(const Situation& now, const std::string& group);
+
+// Returns a group of Requires or Dependencies that is not completely online, and for which `group` would wait
+// on `node`. `needs_command` is false if that group is only starting or moving. It skips the groups in
+// `restarted`.
+std::optional<failover::Hindrance> awaited_on(const Situation& now, const failover::GroupFacts& group,
+                                              NodeId node, const std::vector<std::string>& restarted = {});
+
 }  // namespace holdfast::core

@@ -9,6 +9,7 @@
 #include "model/properties/bounds.h"
 #include "model/state/group_state.h"
 #include "model/state/retries.h"
+#include "model/state/supervised.h"
 #include "model/time/wall_time.h"
 
 namespace holdfast::core::rules {
@@ -282,20 +283,16 @@ bool return_failed_move(Subject& s) {
     if (Admission other = s.admit(MoveKind::go_back, tried)) admission = std::move(other);
 
   const std::string failure = fmt::format("could not start on '{}': {}", s.owner_name(), cause);
-  const auto note_failure = [&](const std::string& path) {
-    s.edit.set(path, group::MoveFailedOn, tried.bits())
-        .set(path, group::MoveFailure, failure)
-        .set(path, group::MoveFailedAt, s.now.wall_ms);
-  };
+  const failover::FailedMove notes{tried, failure, s.now.wall_ms};
   s.rely_on(s.path, {group::FailoverRequested});
-  note_failure(s.path);
+  failover::note_failed_move(s.group.name, notes, &s.edit);
   if (!admission) {  // The owner now applies the ordinary failure policy.
     s.drop({group::ReturnTo, group::FailoverRequested});
     return s.propose(fmt::format("group '{}' {}", s.group.name, failure));
   }
   if (admission.moves_leader) {
     const std::string path = group_path(leader.name);
-    note_failure(path);
+    failover::note_failed_move(leader.name, notes, &s.edit);
     s.edit.set(path, group::ReturnTo, s.group.return_to.value)
         .set(path, group::ReturnGeneration, leader.generation);
   }
@@ -403,15 +400,20 @@ bool retry(Subject& s) {
     return retry_in_place(s, " after RetryPeriodOnFailure");
   }
   s.check_after(until_wall_time(since + pause_ms, s.now.wall_ms));
-  s.wait(fmt::format("the group is retried in {} s, or as soon as a node becomes ready that it has not tried",
-                     (since + pause_ms - s.now.wall_ms + 999) / 1000));
+  std::vector<std::string> untried;
+  for (const NodeId node : (awaited & node_ids(s.tree)) - tried - here)
+    untried.push_back(fmt::format("'{}'", node_name(s.tree, node)));
+  s.wait(fmt::format(
+      "the group is retried in {} s{}. To retry it now, run: holdfast group online {}",
+      (since + pause_ms - s.now.wall_ms + 999) / 1000,
+      untried.empty() ? "" : fmt::format(", or as soon as node {} is ready", join(untried, " or ")),
+      shell_word(s.group.name)));
   await_nodes(s, awaited, tried);
   if (s.edit.empty()) return true;
   return s.propose(fmt::format("note the nodes for which the failed group '{}' waits", s.group.name));
 }
 
-// The notes of a failed move keep a drain or poor connectivity from trying the same node again. The command
-// that began the move reads them too, until the group and its followers have started again.
+// The command that began a failed move reads its notes, until the group and its followers have started again.
 bool forget_failed_move(Subject& s) {
   if (s.group.move_failed_on.empty() || !s.group.return_to.is_none() || s.owner_leaves()) return false;
   const bool is_unhealthy = s.now.snapshot().connectivity(s.group.name, s.group.owner).current_severity != 0;
@@ -428,7 +430,8 @@ bool forget_failed_move(Subject& s) {
     return false;
   }
   s.rely_on(s.path, {group::Generation, group::MoveTo, group::MoveFailedOn});
-  s.drop({group::MoveFailedOn, group::MoveFailure, group::MoveFailedAt, group::FailedBeforeMove});
+  failover::forget_failed_move(s.tree, s.group.name, &s.edit);
+  s.drop({group::FailedBeforeMove});
   return s.propose(fmt::format("forget the failed move of group '{}'", s.group.name));
 }
 

@@ -28,7 +28,7 @@ void supervise_move(Subject& s, NodeId to, bool is_planned) {
   // While poor connectivity lasts, the group must not try the same nodes again.
   if (!is_planned || s.key.get(group::OwnerCause) != owner_cause::connectivity ||
       s.group.move_failed_on.contains(to))
-    s.drop({group::MoveFailedOn, group::MoveFailure, group::MoveFailedAt});
+    failover::forget_failed_move(s.tree, s.group.name, &s.edit);
   s.drop({group::FailedBeforeMove});
   if (!s.links.leader.empty())
     is_planned = is_planned && !has_failed_here && failover::has_run(s.tree, s.group.name) &&
@@ -84,7 +84,12 @@ bool change_owner(Subject& s, NodeId to, const std::string& cause, const std::st
 bool take_over(Subject& s, const Admission& admission, const std::string& reason) {
   const bool is_first = s.group.last_owner().is_none();
   if (!s.group.owner.is_none()) s.rely_on(node_path(s.group.owner), {node::Joins});  // G2
-  if (!is_first && s.key.get(group::Priority) == 0) s.edit.set(s.path, group::PersistentState, uint64_t{0});
+  if (!is_first && s.key.get(group::Priority) == 0) {
+    s.edit.set(s.path, group::PersistentState, uint64_t{0});
+    for (const auto& name : s.resources)  // after `resource online`
+      if (const std::string path = resource_path(name); s.tree.number(path, resource::PersistentState) != 0)
+        s.edit.require_key(path).unset(path, resource::PersistentState);
+  }
   supervise_move(s, admission.to, false);
   const char* cause = is_first ? owner_cause::planned : owner_cause::node;
   s.set_owner_cause(cause);
