@@ -294,13 +294,15 @@ Json to_json(const api::Explanation& e) {
     return out;
   };
   Json nodes = Json::array();
-  for (const auto& n : e.nodes()) nodes.push_back({{"node", n.node()}, {"can", n.can()}, {"why", n.why()}});
+  for (const auto& n : e.nodes())
+    nodes.push_back({{"node", n.node()}, {"can", n.can()}, {"why", n.why()}, {"problem", n.problem()}});
   return {{"group", e.group()},
           {"resource", e.resource()},
           {"state", e.state()},
           {"owner", e.owner()},
           {"reason", e.reason()},
           {"because", list(e.because())},
+          {"protection_problem", e.protection().problem()},
           {"nodes", nodes},
           {"moves", happenings(e.moves())},
           {"happened", happenings(e.happened())},
@@ -311,9 +313,16 @@ Json to_json(const api::Explanation& e) {
 Json to_json(const api::Forecast& f) {
   Json moves = Json::array();
   for (const auto& m : f.moves())
-    moves.push_back({{"group", m.group()}, {"from", m.from()}, {"to", m.to()}, {"reason", m.reason()}});
+    moves.push_back({{"group", m.group()},
+                     {"from", m.from()},
+                     {"to", m.to()},
+                     {"reason", m.reason()},
+                     {"failover_ms", m.failover_ms()}});
+  Json outages = Json::array();
+  for (const auto& o : f.outages()) outages.push_back({{"group", o.group()}, {"cause", o.cause()}});
   return {{"wall_time_ms", f.wall_time_ms()},
           {"moves", moves},
+          {"outages", outages},
           {"unchanged", list(f.unchanged())},
           {"warnings", list(f.warnings())}};
 }

@@ -4,7 +4,9 @@
 #include <map>
 
 #include "base/io/fingerprint.h"
+#include "base/time/clock.h"
 #include "model/database/paths.h"
+#include "model/health/problem_list.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
 #include "ops/nodes/preflight.h"
@@ -16,6 +18,8 @@
 namespace holdfast::ops {
 namespace {
 
+constexpr Duration results_timeout = Duration::seconds(20);
+
 // The resources of the group that need a further check on each standby.
 struct Subjects {
   std::vector<std::string> with_files;
@@ -23,21 +27,14 @@ struct Subjects {
   std::map<std::string, std::string> config_checksums;  // the owner's, for each stopped unit
 };
 
-// Returns the checksums of the ConfigFiles, if this note of a preflight carries them.
-std::optional<std::string> checksums_in(const api::ReadinessProblem& note) {
-  const std::string prefix = fmt::format("{}=", published_name::config_files);
-  return note.why().starts_with(prefix) ? std::optional(note.why().substr(prefix.size())) : std::nullopt;
-}
-
 // A stopped unit publishes no checksums, so the drill asks the node that owns its group.
 Status add_owner_checksums(const Context& c, const api::GroupStatus& group,
                            const std::vector<std::string>& stopped, Subjects* subjects) {
   if (stopped.empty() || group.owner().empty()) return {};
   HOLDFAST_TRY(auto client, connect_to(c, group.owner()));
   HOLDFAST_TRY(const auto found, run_node_preflight(client, group.owner(), group.name()));
-  for (const auto& note : found.notes())
-    if (const auto checksums = checksums_in(note); checksums && is_in(note.resource(), stopped))
-      subjects->config_checksums[note.resource()] = *checksums;
+  for (const auto& entry : found.config_checksums())
+    if (is_in(entry.name(), stopped)) subjects->config_checksums[entry.name()] = entry.value();
   return {};
 }
 
@@ -62,22 +59,54 @@ Verdict judge(const Context& c, const std::string& group, const Subjects& subjec
     out.why.push_back(text_of(readiness_problem));
   for (const auto& readiness_problem : try_files(*client, subjects.with_files))
     out.why.push_back(text_of(readiness_problem));
-  for (const auto& note : found->notes()) {
-    const auto checksums = checksums_in(note);
-    const auto owners = subjects.config_checksums.find(note.resource());
-    if (!checksums)
-      out.notes.push_back(text_of(note));
-    else if (owners != subjects.config_checksums.end())
-      if (const auto problem = config_files_problem(owners->second, *checksums, group); !problem.empty())
-        out.why.push_back(fmt::format("'{}': {}", note.resource(), problem));
-  }
+  for (const auto& note : found->notes()) out.notes.push_back(text_of(note));
+  for (const auto& entry : found->config_checksums())
+    if (const auto owners = subjects.config_checksums.find(entry.name());
+        owners != subjects.config_checksums.end())
+      if (const auto problem = config_files_problem(owners->second, entry.value(), group); !problem.empty())
+        out.why.push_back(fmt::format("'{}': {}", entry.name(), problem));
   out.ready = out.why.empty();
   return out;
 }
 
+// True if the database still has a readiness problem that the node has just failed to find again.
+Result<bool> has_outdated_problem(client::Client& client, const api::GroupStatus& group,
+                                  const std::vector<Verdict>& fresh) {
+  HOLDFAST_TRY(const auto status, client.overview(service_timeout));
+  for (const auto& node : status.nodes())
+    if (const auto verdict = std::ranges::find(fresh, node.name(), &Verdict::node);
+        verdict != fresh.end() && verdict->ready && !verdict->owner)
+      for (const auto& problem : node.readiness_problems())
+        if (is_in(core::resource_of(problem), group.resources())) return true;
+  return false;
+}
+
+// The nodes store the results of their checks a moment after they have answered the drill.
+Result<api::Explanation> current_explanation(client::Client& client, const api::GroupStatus& group,
+                                             const std::vector<Verdict>& fresh) {
+  api::WhyRequest about;
+  about.set_group(group.name());
+  for (const Instant end = uptime_now() + results_timeout;; sleep_for(Duration::milliseconds(200))) {
+    HOLDFAST_TRY(auto explanation, client.why(about, service_timeout));
+    const auto has_problem = [](const api::NodeReason& node) {
+      return node.can() && !node.problem().empty();
+    };
+    if (uptime_now() >= end || std::ranges::none_of(explanation.nodes(), has_problem)) return explanation;
+    if (std::ranges::any_of(explanation.nodes(), &api::NodeReason::is_being_checked)) continue;
+    HOLDFAST_TRY(const bool is_outdated, has_outdated_problem(client, group, fresh));
+    if (!is_outdated) return client.why(about, service_timeout);
+  }
+}
+
 }  // namespace
 
-Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, const api::GroupStatus& group) {
+bool DrillResult::has_passed() const {
+  const auto is_standby = [](const Verdict& verdict) { return verdict.ready && !verdict.owner; };
+  return protection.problem().empty() && (nodes.size() < 2 || std::ranges::any_of(nodes, is_standby)) &&
+         std::ranges::all_of(nodes, [](const Verdict& verdict) { return verdict.ready || !verdict.may_own; });
+}
+
+Result<DrillResult> drill(const Context& c, client::Client& client, const api::GroupStatus& group) {
   api::WhyRequest about;
   about.set_group(group.name());
   HOLDFAST_TRY(const auto explanation, client.why(about, service_timeout));
@@ -116,13 +145,21 @@ Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, con
   std::vector<Verdict> out;
   out.reserve(answers.size());
   for (auto& answer : answers) out.push_back(answer.get());
+  HOLDFAST_TRY(const auto current, current_explanation(client, group, out));
   for (auto& verdict : out) {
-    if (verdict.owner) verdict.notes = owner_notes;
-    if (verdict.owner || common.empty()) continue;
-    verdict.ready = false;
+    if (verdict.owner) {
+      verdict.notes = owner_notes;
+      continue;
+    }
     verdict.why.insert(verdict.why.end(), common.begin(), common.end());
+    if (const auto node = std::ranges::find(current.nodes(), verdict.node, &api::NodeReason::node);
+        node != current.nodes().end()) {
+      verdict.may_own = !node->may_not_own();
+      if (verdict.why.empty() && !node->problem().empty()) verdict.why.push_back(node->problem());
+    }
+    verdict.ready = verdict.why.empty();
   }
-  return out;
+  return DrillResult{std::move(out), current.protection()};
 }
 
 std::vector<std::string> drill_targets(const Context& c, const api::Status& status,

@@ -15,10 +15,19 @@ struct Verdict {
   bool barred = false;           // Placement excludes the node, whatever its own checks find.
   std::vector<std::string> why;  // The reasons why it is not ready.
   std::vector<std::string> notes = {};
+  bool may_own = true;  // False if the settings keep the group away from the node.
 };
 
-Result<std::vector<Verdict>> drill(const Context& context, client::Client& client,
-                                   const api::GroupStatus& group);
+struct DrillResult {
+  std::vector<Verdict> nodes;
+  api::Protection protection;  // The answer of holdfastd after the checks. Empty before release 0.5.0.
+
+  // True if the service would survive, and each node that may own the group is ready.
+  bool has_passed() const;
+};
+
+// Repeats the checks of all nodes, and then asks holdfastd whether the service would survive.
+Result<DrillResult> drill(const Context& context, client::Client& client, const api::GroupStatus& group);
 
 // Asks all members about the iSCSI targets of the quorum and of `group`, or of all groups if `group` is
 // empty. A warning does not fail the drill.

@@ -21,9 +21,9 @@ Result<std::vector<std::string>> find_trouble(const Context& c, client::Client& 
   std::vector<std::string> out;
   for (const auto& group : status.groups()) {
     if (group.state_text() == "Offline" || !group.instance_of().empty()) continue;
-    HOLDFAST_TRY(const auto verdicts, drill(c, client, group));
+    HOLDFAST_TRY(const auto result, drill(c, client, group));
     bool saved = false;  // True if a standby is ready.
-    for (const auto& v : verdicts) {
+    for (const auto& v : result.nodes) {
       saved = saved || (v.ready && !v.owner);
       if (v.ready || v.barred) continue;
       for (const auto& why : v.why)

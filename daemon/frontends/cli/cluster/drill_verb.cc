@@ -38,29 +38,69 @@ Result<Measured> measure(Context& c) {
   return Measured{std::move(known), core::takeover_unguarded_from(core::timing_from(settings))};
 }
 
-Json to_json(const std::optional<TakeoverTime>& time) {
-  if (!time) return nullptr;
-  return {{"expected_ms", time->expected.ms()}, {"failovers", time->failovers}, {"moves", time->moves}};
+// Past failovers can show that the estimate of holdfastd is too short. Moves do not show its waits.
+struct Expected {
+  TakeoverTime time;
+  bool is_measured = false;
+  Duration wait;
+};
+std::optional<Expected> expected_time(const std::optional<TakeoverTime>& measured,
+                                      const api::Protection& protection) {
+  if (!measured && protection.failover_ms() == 0) return std::nullopt;
+  Expected out{measured.value_or(TakeoverTime()), false, Duration::milliseconds(protection.wait_ms())};
+  const Duration estimate = Duration::milliseconds(protection.failover_ms());
+  out.is_measured = measured && (out.time.expected >= estimate || out.wait.ns == 0);
+  if (!out.is_measured) out.time.expected = estimate;
+  return out;
 }
 
-std::string takeover_text(const TakeoverTime& time) {
-  const std::string seconds = fmt::format("{:.1f} s", static_cast<double>(time.expected.ms()) / 1000);
-  return fmt::format("a failover would take about {} (measured: {})", seconds,
-                     counted(time.failovers + time.moves, time.failovers != 0 ? "failover" : "move"));
+Json to_json(const std::optional<Expected>& expected) {
+  if (!expected) return nullptr;
+  const TakeoverTime& time = expected->time;
+  return {{"expected_ms", time.expected.ms()},
+          {"failovers", time.failovers},
+          {"moves", time.moves},
+          {"wait_ms", expected->wait.ms()}};
 }
 
-Json to_json(const std::string& group, const std::vector<Verdict>& verdicts,
-             const std::optional<TakeoverTime>& time) {
+std::string takeover_text(const Expected& expected) {
+  const auto seconds = [](Duration time) {
+    return fmt::format("{:.1f} s", static_cast<double>(time.ms()) / 1000);
+  };
+  const TakeoverTime& time = expected.time;
+  const std::string source =
+      expected.is_measured
+          ? "measured: " + counted(time.failovers + time.moves, time.failovers != 0 ? "failover" : "move")
+      : expected.wait.ns == 0 ? "estimated"
+                              : "estimated, with a wait of up to " + seconds(expected.wait);
+  return fmt::format("a failover would take about {} ({})", seconds(time.expected), source);
+}
+
+Json to_json(const std::string& group, const DrillResult& result, const std::optional<Expected>& time) {
   Json nodes = Json::array();
-  for (const auto& v : verdicts)
-    nodes.push_back(
-        {{"node", v.node}, {"owner", v.owner}, {"ready", v.ready}, {"why", v.why}, {"notes", v.notes}});
-  return {{"group", group}, {"nodes", nodes}, {"takeover", to_json(time)}};
+  for (const auto& v : result.nodes)
+    nodes.push_back({{"node", v.node},
+                     {"owner", v.owner},
+                     {"ready", v.ready},
+                     {"may_own", v.may_own},
+                     {"why", v.why},
+                     {"notes", v.notes}});
+  return {{"group", group},
+          {"ready", result.has_passed()},
+          {"problem", result.protection.problem()},
+          {"nodes", nodes},
+          {"takeover", to_json(time)}};
 }
 
-void print(std::ostream& out, const std::string& group, const std::vector<Verdict>& verdicts,
-           const std::optional<TakeoverTime>& time) {
-  out << "group " << in_one_line(group) << (time ? ": " + takeover_text(*time) : "") << "\n";
+void print(std::ostream& out, const std::string& group, const DrillResult& result,
+           const std::optional<Expected>& time) {
+  const std::string& problem = result.protection.problem();
+  const auto& verdicts = result.nodes;
+  out << "group " << in_one_line(group)
+      << (!problem.empty() ? " is not protected: " + in_one_line(problem)
+          : time           ? ": " + takeover_text(*time)
+                           : "")
+      << "\n";
   Table table({"NODE", "CAN RUN THE GROUP"});
   for (const auto& v : verdicts) {
     if (v.ready) table.row({v.node, v.owner ? "owner" : "yes"});
@@ -96,11 +136,12 @@ int group_drill(Context& c, const DrillOptions& o) {
   Json all = Json::array();
   for (const auto& group : groups) {
     progress.next(fmt::format("Checking group {} of {}", all.size() + 1, groups.size()));
-    const auto verdicts = drill(c, *client, group);
-    if (!verdicts) return report_service(c, verdicts.error());
-    for (const auto& v : *verdicts) ready = ready && v.ready;
+    const auto result = drill(c, *client, group);
+    if (!result) return report_service(c, result.error());
+    ready = ready && result->has_passed();
+    const auto time = expected_time(measured->of(group.name()), result->protection);
     Json pending = Json::object();
-    if (!c.json) print(c.out, group.name(), *verdicts, measured->of(group.name()));
+    if (!c.json) print(c.out, group.name(), *result, time);
     for (const auto* resource : changed[group.name()]) {
       const auto& names = resource->pending_changes();
       append_member(pending, resource->name(), std::vector<std::string>(names.begin(), names.end()));
@@ -109,7 +150,7 @@ int group_drill(Context& c, const DrillOptions& o) {
                                          resource->name(), join(names)))
               << "\n";
     }
-    all.push_back(to_json(group.name(), *verdicts, measured->of(group.name())));
+    all.push_back(to_json(group.name(), *result, time));
     all.back()["pending_changes"] = pending;
   }
   progress.next("Checking the storage targets");

@@ -37,16 +37,17 @@ std::string new_sentences(std::string_view text, const std::string& shown) {
   return rest;
 }
 
-// Placement uses an unready node as a last resort, but the drill fails on it.
-bool is_node_ready(const api::Status& status, const std::string& name, const std::string& group_name) {
-  const auto* node = client::find_named(status.nodes(), name);
-  const auto* group = client::find_named(status.groups(), group_name);
-  if (node == nullptr || group == nullptr) return true;
-  if (group->owner() == name && group->state_text() == "Failed") return false;
-  return std::ranges::none_of(node->readiness_problems(), [&](const auto& problem) {
-    const std::string resource = core::resource_of(problem);
-    return resource.empty() || is_in(resource, group->resources());
-  });
+// The owner is ready unless the group has failed there. A holdfastd before 0.5.0 sends no problems.
+std::vector<std::string> row_of(const api::Explanation& why, const api::NodeReason& node,
+                                const api::Status& status) {
+  const auto* group = client::find_named(status.groups(), why.group());
+  std::string problem = node.problem();
+  if (group != nullptr && node.node() == why.owner() && group->state_text() == "Failed") problem = node.why();
+  if (group != nullptr && node.node() != why.owner() && !why.has_protection() && node.can() &&
+      group->state_text() == "Online" && !group->parallel() && group->instance_of().empty())
+    problem = group->standby_problem();
+  return {node.node(), node.can() && problem.empty() ? "yes" : "no",
+          problem.empty() ? node.why() : in_one_line(problem)};
 }
 
 // The message of a failed resource is quoted in several places, but its hint is needed only once.
@@ -72,15 +73,7 @@ void print_why(std::ostream& out, const api::Explanation& why, const api::Status
   ops::set_line_limit(page, ops::line_limit(out));
   page << text << fmt::format("If group '{}' had to be placed now\n", why.group());
   ops::Table nodes({"NODE", "READY", "REASON"});
-  const auto* group = client::find_named(status.groups(), why.group());
-  const bool lacks_standby = group != nullptr && group->state_text() == "Online" && !group->parallel() &&
-                             group->instance_of().empty() && !group->standby_problem().empty();
-  for (const auto& node : why.nodes())
-    if (node.can() && lacks_standby && node.node() != why.owner())
-      nodes.row({node.node(), "no", "is allowed, but cannot take over for the cause above"});
-    else
-      nodes.row({node.node(), node.can() && is_node_ready(status, node.node(), why.group()) ? "yes" : "no",
-                 node.why()});
+  for (const auto& node : why.nodes()) nodes.row(row_of(why, node, status));
   nodes.print(page, "  ");
   const auto print_history = [&](const char* heading, const auto& entries, bool with_causes) {
     if (!entries.empty()) page << heading << "\n";
