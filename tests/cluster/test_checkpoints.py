@@ -280,8 +280,8 @@ def test_only_nodes_of_the_cluster_read_the_files(tmp_path):
         late.exec("sh", "-c", "echo mine >/srv/secret")
         late.start()
         c.wait_members(c.nodes, 60)
-        n1.cli("--wait", "0", "group", "move", "secret", "n3")
-        wait_for("it says why", lambda: "encrypted with key" in late.cli("why", "resource", "secret").stdout)
+        failed = n1.cli("group", "move", "secret", "n3", "--force", check=False)
+        assert failed.returncode == 1 and "encrypted with key" in failed.stderr, failed
         assert late.exec("cat", "/srv/secret").stdout == "mine\n"
         late.exec("cp", str(tmp_path / "other"), "/srv/other")
         make("other", "PossibleOwners=n3")  # elsewhere it would be sealed
@@ -290,7 +290,7 @@ def test_only_nodes_of_the_cluster_read_the_files(tmp_path):
         assert lies_open(c, other)
         known = len(n1.json("checkpoint", "list", "other")[0]["versions"])
         away.rename(key)
-        wait_for("it starts", lambda: c.group_online("secret", n1) == "n3", 10)
+        n1.cli("group", "move", "secret", "n3", "--force")
         assert has(late, "secret")
         # And what lay open is sealed from then on, though it has not changed.
         wait_for("it is sealed", lambda: len(n1.json("checkpoint", "list", "other")[0]["versions"]) > known, 60)

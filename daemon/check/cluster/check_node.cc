@@ -33,8 +33,11 @@ CheckedNode ask_node(const Context& c, const std::string& name) {
   if (!out.takes_part() || quorum == "unreachable" || quorum == "degraded") return out;
   const auto with_files = resources_with_files(*client);
   if (!with_files) return give_up(with_files.error());
-  for (auto& readiness_problem : try_files(*client, *with_files))
-    *out.node_preflight.add_readiness_problems() = std::move(readiness_problem);
+  // The node itself reports only a missing key, and releases before 0.5.0 not even that.
+  auto& problems = *out.node_preflight.mutable_readiness_problems();
+  for (auto& found : try_files(*client, *with_files))
+    if (std::ranges::none_of(problems, [&](const auto& known) { return text_of(known) == text_of(found); }))
+      problems.Add(std::move(found));
   return out;
 }
 

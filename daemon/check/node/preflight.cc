@@ -123,14 +123,16 @@ void NodePreflight::ask_plugins(std::shared_ptr<const core::Tree> tree, const st
                                 const Look& beside,
                                 const std::function<void(Result<ReadinessProblems>)>& done) {
   lane_.post([program = config_.monitor_program, hello = hello_, results = results_, tree = std::move(tree),
-              group, beside, done]() mutable {
+              group, beside, done, &key_check = key_check_]() mutable {
     monitor::Preflight question;
     *question.mutable_hello() = hello;
     question.set_wants_notes(true);
     for (auto& order : core::preflight_orders(*tree, NodeId{hello.node_id()}, group))
       *question.add_orders() = std::move(order);
+    const auto versions = CheckpointKeyCheck::versions_for(*tree, question);
     if (!beside) tree.reset();  // An update copies the whole database while a snapshot exists.
     auto found = ask(program, question);
+    if (found) key_check.add_problems(versions, &*found);
     if (found && beside) beside(*tree, &*found);
     results.post([done, found = std::move(found)] { done(found); });
   });

@@ -14,6 +14,7 @@
 #include "base/threads/loop_queue.h"
 #include "base/threads/thread_pool.h"
 #include "base/time/time.h"
+#include "check/node/checkpoint_key.h"
 #include "config/node_config.h"
 #include "model/database/tree.h"
 #include "model/state/readiness.h"
@@ -59,7 +60,8 @@ class NodePreflight {
   uint64_t fingerprint_ = 0;  // of the cluster's structure and its failures, when it was looked at
   bool looking_ = false;
   std::vector<std::string> reported_off_;
-  std::string trouble_;  // that was logged
+  std::string trouble_;                    // that was logged
+  CheckpointKeyCheck key_check_{config_};  // belongs to `lane_`
   WorkerThread lane_{"foresight"};
 };
 

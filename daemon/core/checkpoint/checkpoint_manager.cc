@@ -465,7 +465,7 @@ void CheckpointManager::on_restored(const FilesRestored& restored, Instant now) 
     if (!restored.remark.empty())
       host_.event("CHECKPOINT", restored.resource, "", "restored", to_utf8(restored.remark));
   } else {
-    local.start_failed = restored.fails_start;
+    local.start_failed = true;
     cannot_restore(restored.resource, local, restored.error, now);
   }
   host_.files_changed();

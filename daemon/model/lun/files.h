@@ -42,9 +42,8 @@ struct FilesCaptured {
 struct FilesRestored {
   std::string resource;
   uint64_t token = 0;
-  std::string error;
-  std::string remark;        // for the event log
-  bool fails_start = false;  // the error came from this node's file systems, so another node may succeed
+  std::string error;   // fails the start, because a node with other file systems or keys may succeed
+  std::string remark;  // for the event log
 };
 
 // How the report of a capture starts the description of a path that cannot be checkpointed.

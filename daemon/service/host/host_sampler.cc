@@ -4,6 +4,7 @@
 #include "base/packages/packages.h"
 #include "base/time/clock.h"
 #include "base/witness_name.h"
+#include "check/node/checkpoint_key.h"
 #include "check/node/preflight.h"
 #include "check/node/reachability.h"
 #include "iscsi/block/disk.h"
@@ -33,11 +34,13 @@ HostSampler::Sample HostSampler::sample(const core::Tree& tree, Sequence sequenc
     has_units_ =
         !core::failover::resources_with(tree, core::resource::Type, core::systemd_unit::type_name).empty();
     last_.fingerprint = NodePreflight::fingerprint_of(tree);
+    stored_files_ = count_stored_files(tree);
   }
   if (is_outdated || has_disks_) last_.unreachable = out_of_reach(tree);
   Sample out = last_;
   // A package can start a unit, or add and remove the files that it needs.
   if (has_units_) out.fingerprint += static_cast<uint64_t>(packages::last_change().ns);
+  if (stored_files_ != 0) out.fingerprint += stored_files_ + checkpoint_key_fingerprint(config.tls_dir);
   if (is_outdated) out.probes = plan_probes(tree, config);
   if (config.repeat_logins && is_started_by_boot_) find_absent_disk(tree, config, &out);
   return out;

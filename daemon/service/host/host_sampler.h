@@ -35,6 +35,7 @@ class HostSampler {
   Sample last_;
   Sequence sequence_;
   bool has_disks_ = false, has_units_ = false;
+  uint64_t stored_files_ = 0;  // resources with checkpointed files
   Instant expires_;
   std::optional<core::Tree> replica_;  // until the node has the database
   const bool is_started_by_boot_ = is_started_by_boot();

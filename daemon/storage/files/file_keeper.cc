@@ -118,11 +118,7 @@ class Worker {
     const auto archive = seal_.open(order.data);
     if (!archive) return restored_({order.resource, order.token, archive.error().text()});
     const auto remark = watched.files.restore(*archive, order.version, order.lineage, order.paths);
-    if (!remark)
-      return restored_({.resource = order.resource,
-                        .token = order.token,
-                        .error = remark.error().text(),
-                        .fails_start = true});
+    if (!remark) return restored_({order.resource, order.token, remark.error().text()});
     watched.last = note_of(watched.files.baseline());
     watched.key = pki::box_key_name(order.data);
     restored_({order.resource, order.token, "", *remark});

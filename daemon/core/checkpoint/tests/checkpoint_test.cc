@@ -233,6 +233,7 @@ TEST_F(Checkpoints, AnUnresponsiveLunTimesOut) {
   for (int i = 0; i < 5; ++i) pass(Duration::seconds(5));
   EXPECT_TRUE(manager.may_leave("app"));
   EXPECT_EQ(host.trouble.size(), 1u);
+  EXPECT_FALSE(manager.take_start_failure("app")) << "a read error only delays the start";
   host.reachable = true;
   EXPECT_EQ(start(), "old");
 }
@@ -243,6 +244,7 @@ TEST_F(Checkpoints, WhatCannotBeRestoredSaysWhyUntilItIs) {
   EXPECT_EQ(manager.readiness_problem("app"), "") << "it is being read";
   host.work();
   manager.on_restored({"app", host.orders.back().token, "the key is missing", ""}, now);
+  EXPECT_TRUE(manager.take_start_failure("app"));
   const size_t orders = host.orders.size();
   EXPECT_FALSE(manager.may_start("app", now));
   EXPECT_NE(manager.readiness_problem("app").find("the key is missing"), std::string::npos);
