@@ -50,6 +50,7 @@ struct Client::Connection {
   std::string node, program, received;
   uint64_t next_id = 1;
   std::function<bool()> advances;
+  std::function<void(const std::string&)> show_progress;
 
   ~Connection() { drop(); }
   void drop() {
@@ -173,6 +174,10 @@ void Client::while_waiting(std::function<bool()> advances) {
   connection_->advances = std::move(advances);
 }
 
+void Client::on_progress(std::function<void(const std::string&)> show) {
+  connection_->show_progress = std::move(show);
+}
+
 Result<api::Response> Client::call(api::Request request, Duration timeout) {
   Instant deadline = uptime_now() + timeout;
   Connection& c = *connection_;
@@ -190,6 +195,10 @@ Result<api::Response> Client::call(api::Request request, Duration timeout) {
       return response;
     }
     if (response->id() != id && response->id() != 0) continue;
+    if (response->is_progress()) {
+      if (c.show_progress) c.show_progress(response->message());
+      continue;
+    }
     if (response->error() != 0)
       return fail(error_code_from(response->error()), response->message(), 0, response->hint());
     return response;
@@ -227,6 +236,7 @@ Result<api::Status> Client::overview(Duration timeout) {
 Result<api::Response> Client::command(const api::Command& command, Duration timeout) {
   api::Request request;
   *request.mutable_command() = command;
+  if (connection_->show_progress) request.mutable_command()->set_wants_progress(true);
   return call(std::move(request), timeout + Duration::milliseconds(command.wait_ms()));
 }
 

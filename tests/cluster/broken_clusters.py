@@ -76,7 +76,7 @@ def move(c):
     script.write_text(f"#!/bin/sh\nip address | grep -q {c.nodes[0].address['a']}/ && exec sleep 100000\n")
     script.chmod(0o755)
     c.nodes[0].cli("resource", "set", "web-srv", f"CommandLine={script}", "RestartThreshold=0")
-    c.nodes[0].cli("group", "move", "web", "n2", check=False)
+    c.nodes[0].cli("group", "move", "web", "n2", check=False, hold=False)
     return "not-protected", "'n2' has failed to run 'web'"
 
 

@@ -6,6 +6,8 @@ The outside world (clients) is the switch namespace, which has an address on eve
 """
 from __future__ import annotations
 
+import functools
+import itertools
 import json
 import os
 import pathlib
@@ -28,6 +30,19 @@ NETS = ("a", "b", "san")  # san carries only the quorum LUN
 
 def ip_in(ns: str, *argv: str, check: bool = True) -> subprocess.CompletedProcess:
     return run("ip", "-n", ns, *argv, check=check)
+
+
+@functools.cache
+def knows_no_hold(build: pathlib.Path) -> bool:
+    return "--no-hold" in run(build / "bin/holdfast", "group", "move", "--help").stdout
+
+
+def without_hold(build: pathlib.Path, words: tuple[str, ...]) -> tuple[str, ...]:
+    """Adds --no-hold to a command that moves groups, if the release has this option."""
+    for at, verb in enumerate(itertools.pairwise(words), 2):
+        if verb in (("group", "move"), ("node", "pause"), ("node", "stop"), ("cluster", "patch")) and knows_no_hold(build):
+            return (*words[:at], "--no-hold", *words[at:])
+    return words
 
 
 class Target:
@@ -302,7 +317,10 @@ class Node:
 
     # -- the cluster as this node sees it --
 
-    def cli(self, *argv: str, check: bool = True, timeout: float = 90) -> subprocess.CompletedProcess:
+    def cli(self, *argv: str, check: bool = True, timeout: float = 90, hold: bool | None = None) -> subprocess.CompletedProcess:
+        """`hold`: a move waits until the group has run for 10 s. By default, only a command that may fail does so."""
+        if hold is False or (hold is None and check):
+            argv = without_hold(self.build, argv)
         return self.exec(str(self.build / "bin/holdfast"), "--socket", str(self.socket), *argv, check=check, timeout=timeout)
 
     def json(self, *argv: str, timeout: float = 30) -> dict:

@@ -51,3 +51,18 @@ def never_twice(cluster: Cluster, address: str) -> None:
     found = holders(cluster, address)
     # The address may have moved between two queries, so the first node is asked again.
     assert len(found) < 2 or not cluster.node(found[0]).has_address(address), f"{address} is on {found} at once"
+
+
+def add_late_crash(cluster: Cluster, on: Node | None = None, seconds: float = 1, restarts: int = 0) -> None:
+    """Starts the group `db`. After crash_on(), its program exits that long after each start on the node."""
+    node, program, broken = on or cluster.nodes[0], cluster.folder / "db", cluster.folder / "broken"
+    program.write_text(f"#!/bin/sh\nip -o address | grep -qf {broken} && sleep {seconds} && exit 1\nexec sleep 1000000\n")
+    program.chmod(0o755)
+    broken.touch()
+    node.cli("group", "create", "db", "PersistentState=0")
+    node.cli("resource", "create", "db", "--group", "db", "--type", "generic-program", f"CommandLine={program}", f"RestartThreshold={restarts}")
+    node.cli("group", "online", "db", "--node", node.name)
+
+
+def crash_on(node: Node) -> None:
+    (node.cluster.folder / "broken").write_text(f"10.99.1.{node.number}/\n")

@@ -46,7 +46,7 @@ def test_one_message_for_a_failover_also_from_the_node_that_died():
         try:
             for last, name in enumerate(["web", *(f"db{number}" for number in range(19))], 77):
                 make_group(c, name, last)
-                n1.cli("group", "move", name, "n1", check=False)
+                n1.cli("group", "move", name, "n1", check=False, hold=False)
             n1.cli("alert", "add", "own", "--program", str(agent))
             n1.exec(str(BUILD / "bin/holdfast"), "--socket", str(n1.socket), "alert", "add", "chat", "--slack", "-",
                     input="http://10.99.1.254:8099/secret\n")

@@ -53,7 +53,7 @@ def test_a_cluster_works_without_a_lun_reset():
         # The disk is new, but its group has had another owner.
         n1.start_app()
         for node in n2, n1:
-            n1.cli("--wait", "30", "group", "move", "app", node.name, "--yes", check=False)
+            n1.cli("--wait", "30", "group", "move", "app", node.name, "--yes", check=False, hold=False)
         n1.cli("resource", "create", "disk", "--group", "app", "--type", "physical-disk", f"Device={data}", "DiskArbInterval=1")
         n1.cli("--wait", "30", "group", "online", "app")
         assert c.group_online("app", n2) == "n1"

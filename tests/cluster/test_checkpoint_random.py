@@ -63,7 +63,7 @@ class History:
         self.write(self.dice.choice("abcd"), self.dice.randrange(16, 20000))
 
     def move(self):
-        self.first.cli("group", "move", "app", self.dice.choice(self.cluster.nodes).name, check=False)  # fails on a full disk
+        self.first.cli("group", "move", "app", self.dice.choice(self.cluster.nodes).name, check=False, hold=False)  # fails on a full disk
 
     def restart(self):
         owner = self.owner()

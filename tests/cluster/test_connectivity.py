@@ -59,7 +59,7 @@ def serving(nodes: int, networks: str = "ab", has_gateway: bool = True):
                 node.sh(f"ip addr add {node.address['x']}/24 dev x; ip link set dev x up")
         form(c, networks)
         address = make_group(c, "web", 100)
-        c.nodes[0].cli("group", "move", "web", "n1", check=False)
+        c.nodes[0].cli("group", "move", "web", "n1", check=False, hold=False)
         await_owner(c, c.nodes[0])
         assert c.nodes[0].json("quorum", "status")["owner_name"] == "n1"
         if has_gateway:

@@ -79,7 +79,7 @@ def test_a_group_moves_and_everybody_hears(two, bus):
         assert ["VALUE", "groups/web:Owner", before[1:], target[1:]] in [e[:4] for e in events], events
         assert not any(e[6] for e in events), "nothing was dropped"
         # With everything that the command line can say, and waiting for the effect.
-        bus.call(PATH, "", "Command", "sssasbu", "group-move", "web", before, "0", "false", "20000")
+        bus.call(PATH, "", "Command", "sssasbu", "group-move", "web", before, "0", "false", "2000")
         assert two.group_online("web", two.nodes[0]) == before
         bus.call(PATH, "", "Command", "sssasbu", "group-create", "other", "", "1", "PreferredOwners=n1,n2", "false", "0")
         wait_for("a new object is told", lambda: [m for m in listener.seen("InterfacesAdded") if m["payload"]["data"][0].endswith("/other")], 10)

@@ -26,7 +26,7 @@ def test_another_node_answers(three):
     assert ask(first, "group", "list").stderr.startswith("holdfast: The local holdfastd is unavailable; using node n2")
     home = online_on(three, "web", second)
     to = "n3" if home == "n2" else "n2"
-    ask(first, "group", "move", "web", to)
+    ask(first, "group", "move", "web", to, "--no-hold")
     assert three.group_online("web", second) == to
     ask(first, "group", "set", "web", "Description=from afar")
     assert "root@n1 via holdfast" in json.loads(ask(first, "log", "--json").stdout)[0]["cause"]

@@ -21,7 +21,7 @@ def test_a_node_that_could_not_take_a_group_is_named_and_avoided():
     with Cluster(3) as c:
         n1, n2, n3 = c.nodes
         address = make_group(c, "web", 77)
-        n1.cli("group", "move", "web", "n1", check=False)  # it may be there
+        n1.cli("group", "move", "web", "n1", check=False, hold=False)  # it may be there
         assert drill(n1, "web") == (0, {"n1": "owner", "n2": "yes", "n3": "yes"})
         ip_in(n2.ns, "addr", "add", f"{address}/24", "dev", "b")  # as somebody has configured it for good
         status, said = drill(n1, "web")

@@ -47,7 +47,7 @@ def test_a_second_failed_move_does_not_hide_the_first():
         script.chmod(0o755)
         add_service(first, "app", "PreferredOwners=n1", program=script)
         for target, state in ("n2", "protected"), ("n3", "not-protected"):
-            first.cli("group", "move", "app", target, check=False)
+            first.cli("group", "move", "app", target, check=False, hold=False)
             wait_for("the group has returned", lambda: cluster.owner_of("app", first) == "n1" and "protected" in state_of(first, "app"), 60)
             assert state_of(first, "app") == state
 
@@ -68,7 +68,7 @@ def test_the_health_follows_the_first_choice_of_a_takeover():
             add_service(first, f"only-{node}", "SameNodeAs=leader")
             first.cli("resource", "set", f"only-{node}", f"PossibleOwners=n1,{node}")
         add_service(first, "stays", order, "FailoverThreshold=0", program=script)
-        first.cli("group", "move", "stays", "n2", check=False)
+        first.cli("group", "move", "stays", "n2", check=False, hold=False)
         wait_for("the group has returned", lambda: cluster.owner_of("stays", first) == "n1" and "protected" in state_of(first, "stays"), 60)
         assert {name for name in ("waits", "leader", "only-n2", "only-n3", "stays") if state_of(first, name) == "protected"} == {"leader", "only-n2"}
 

@@ -184,7 +184,7 @@ def test_nodes_of_a_release_are_upgraded_one_by_one(released):
             c.upgrade(node, BUILD)
             # To the new one and on to the next, each order given on another node.
             for turn, target in enumerate((node, *c.nodes)):
-                c.nodes[turn % 3].cli("group", "move", "web", target.name, check=False)  # it may be there
+                c.nodes[turn % 3].cli("group", "move", "web", target.name, check=False, hold=False)  # it may be there
                 wait_for("it is there", lambda: c.group_online("web", target) == target.name, 30)  # noqa: B023
                 never_twice(c, address)
         complaints = "Cannot decode", "cannot be decoded, ignoring", "is damaged, ignoring"  # 0.1.0 and 0.2.0 use the last two.

@@ -27,7 +27,7 @@ def test_a_group_is_moved_by_keys():
     with Cluster(2) as c:
         n1, n2 = c.nodes
         make_group(c, "web", 77)
-        n1.cli("group", "move", "web", "n1", check=False)
+        n1.cli("group", "move", "web", "n1", check=False, hold=False)
         with watch(n1) as (tmux, screen):
             wait_for("it shows the group", lambda: "Online" in screen() and "web" in screen(), 10)
             assert all(len(line) <= 80 for line in screen().splitlines())

@@ -114,7 +114,7 @@ class Database(Service):
     def _run_steps(self) -> None:
         """Up to 0.4.0, --move-data finds no file system that has a Device. This runs the steps of such a release in the same order."""
         first, *others = self.site.nodes
-        first.sh(f"holdfast group move {self.group} n1; holdfast resource online {self.group}-fs")
+        first.sh(f"holdfast group move --no-hold {self.group} n1; holdfast resource online {self.group}-fs")
         for step, nodes in ("stop", [*others, first]), ("copy", [first]), ("configure", [first, *others]):
             for node in nodes:
                 arguments = [step, self.unit, self.group, node.name, "source" if node is first else "standby", self.mount_point, self.address,

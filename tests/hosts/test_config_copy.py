@@ -68,7 +68,7 @@ def test_an_edit_reaches_the_standby_and_serves_the_client(site):
     assert n2.sh("stat -Lc '%U:%G %a' /etc/nginx/sites-enabled/shop") == "root:www-data 640"
     expect_drill(n1, "web", True)
     web.await_protected()
-    n1.sh("holdfast group move web n2")
+    n1.sh("holdfast group move --no-hold web n2")
     assert web.page() == "edited"
 
 
@@ -99,7 +99,7 @@ def test_mariadb_gets_an_edit_behind_the_links_of_my_cnf(site):
     assert [change["path"] for change in target["changes"]] == ["/etc/mysql/mariadb.cnf"]
     assert n2.sh("readlink /etc/mysql/my.cnf") == "/etc/alternatives/my.cnf"
     expect_drill(n1, "maria", True)
-    n1.sh("holdfast group move maria n2")
+    n1.sh("holdfast group move --no-hold maria n2")
     assert n2.sh("mariadb -NBe 'SELECT @@max_connections'") == "77"
 
 

@@ -238,7 +238,7 @@ def test_a_standby_and_the_way_back(site, kind):
     before = site.each(files)
     assert f"holdfast group copy-config {database.group}" in assert_moves(database)
     first.sh(prepare(database))
-    first.sh(f"holdfast group move {database.group} n2")
+    first.sh(f"holdfast group move --no-hold {database.group} n2")
     assert database.rows() == {1}
 
     first.sh(prepare(database, "--undo"))

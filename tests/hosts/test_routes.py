@@ -63,7 +63,7 @@ def routes(site: Site) -> list[str]:
 def test_an_imported_group_leaves_the_routes_of_each_node_as_they_were(site, agents, prefix):
     web, before = Nginx(site), routes(site)
     import_group(site, agents, prefix)
-    site.nodes[0].sh("holdfast group move web n2")
+    site.nodes[0].sh("holdfast group move --no-hold web n2")
     assert routes(site)[0] == before[0]
     for fault in pulled_cable, pause, crash:
         web.await_protected()

@@ -177,7 +177,7 @@ def test_a_check_that_cannot_run_is_a_note(site, script):
     owner.sh("holdfast resource set web-service NeedsCommand=/usr/local/bin/needs")
     assert "Note for n1" in owner.sh("holdfast group drill web")
     assert web.health()["state"] == "protected" and "hunter2" not in owner.sh("holdfast status --json")
-    owner.sh("holdfast node pause n1 --drain --wait 30")
+    owner.sh("holdfast node pause n1 --drain --no-hold --wait 30")
     assert web.page() == "n2"
 
 

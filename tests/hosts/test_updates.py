@@ -168,7 +168,7 @@ def test_a_move_ends_the_wait(site):
     updates.publish(database)
     apt = begin_update(updates, database, owner, "unpack")
     await_wait(database)
-    owner.sh("holdfast group move db n2 --wait 60")
+    owner.sh("holdfast group move --no-hold db n2 --wait 60")
     assert database.is_served()
     updates.release(owner, package_of(database), "unpack")
     finish(apt)

@@ -57,7 +57,7 @@ class Pair(LabCluster):
     def move(self, group, check):
         """Moves the group. The shell command must succeed on its owner, now and after reboot()."""
         target = self.second if self.wait_owner(self.first, group) is self.first else self.first
-        self.holdfast(f"group move {group} {target.name}")
+        self.holdfast(f"group move --no-hold {group} {target.name}")
         target.check(check, timeout=60)
         self.checks[group] = check
 

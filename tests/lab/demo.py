@@ -98,7 +98,7 @@ def main() -> int:
                 cluster.wait("the first records are acknowledged", lambda: log.exists() and records() >= 50, 60)
                 say(f"The client is writing to {owner.name}. Moving the group")
                 target = next(n for n in cluster.nodes if n is not owner)
-                target.check(f"holdfast --wait 60 group move records {target.name}", timeout=90)
+                target.check(f"holdfast --wait 60 group move --no-hold records {target.name}", timeout=90)
                 cluster.wait_owner(target, other_than=owner)
                 acked = records()
                 cluster.wait("records resume", lambda: records() >= acked + 50, 60)

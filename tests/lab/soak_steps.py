@@ -12,11 +12,11 @@ BOOT_MAX = 900
 
 
 def move(cluster, node, rng):
-    cluster.holdfast(node, f"group move db {cluster.names[cluster.other(node)]}")
+    cluster.holdfast(node, f"group move --no-hold db {cluster.names[cluster.other(node)]}")
 
 
 def drain(cluster, node, rng):
-    cluster.holdfast(node, f"node pause {cluster.names[node]} --drain")
+    cluster.holdfast(node, f"node pause {cluster.names[node]} --drain --no-hold")
     cluster.holdfast(node, f"node resume {cluster.names[node]}")
 
 
@@ -39,7 +39,7 @@ def restart_witness(cluster, node, rng):
 
 
 def stop_node(cluster, node, rng):
-    cluster.holdfast(cluster.other(node), f"node stop {cluster.names[node]}")
+    cluster.holdfast(cluster.other(node), f"node stop --no-hold {cluster.names[node]}")
     node.wait("holdfastd has exited", "test $(systemctl show -P ActiveState holdfastd) = inactive", 60, 2)
     cluster.wait_commits()
     node.check("systemctl start holdfastd", timeout=120)

@@ -81,7 +81,7 @@ def test_they_move_with_their_resources(cluster):
     owner, other = cluster.owner_and_other("web")
     cluster.wait("all run", lambda: living(owner) == set(RESOURCES), STARTS)
     assert not [warning for warning in cluster.status(owner).get("warnings", []) if "resource" in warning]
-    other.check(f"holdfast --wait 240 group move web {other.name}", timeout=300)
+    other.check(f"holdfast --wait 240 group move --no-hold web {other.name}", timeout=300)
     assert living(owner) == set()
     cluster.wait("all run on the other node", lambda: living(other) == set(RESOURCES), STARTS)
 

@@ -52,7 +52,7 @@ class Round:
         cluster.wait_all()
         self.heir.check("holdfast group set records PreferredOwners=node1,node2")
         if cluster.wait_owner(self.heir) is not self.victim:
-            cluster.wait("node1 takes the group", lambda: self.heir.check("holdfast --wait 120 group move records node1", 150))
+            cluster.wait("node1 takes the group", lambda: self.heir.check("holdfast --wait 120 group move --no-hold records node1", 150))
         if cluster.status(self.heir)["quorum"]["owner"] != cluster.nodes.index(quorum_owner) + 1:
             cluster.wait("the quorum moves", lambda: self.heir.check(f"holdfast quorum move {quorum_owner.name}", 90))
         assert cluster.wait_owner(self.heir, "healthy") is self.bystander

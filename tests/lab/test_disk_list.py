@@ -48,5 +48,5 @@ def test_disks_are_listed_and_chosen_by_suffix(lab):
         assert f"{identity} (96 MiB; use: unused; contents: empty)" in asked and disks_by_mib(n2)[96]["use"] == use, asked
     n1.check("holdfast --wait 120 group online db", timeout=150)
     assert "resource data" in n2.check("holdfast disk list", timeout=120)
-    n1.check(f"holdfast --wait 120 node stop {n2.name}", timeout=150)
+    n1.check(f"holdfast --wait 120 node stop --no-hold {n2.name}", timeout=150)
     assert f"node {n2.name} are unknown" in n1.run(f"holdfast disk probe {suffix} 2>&1", timeout=120).out

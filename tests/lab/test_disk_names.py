@@ -48,7 +48,7 @@ def test_each_group_keeps_its_disk(lab, disks):
     n1, n2 = lab.nodes
     assert {group: device(n1, f"{group}-disk") for group in GROUPS} == {group: identity(lab, number) for group, number in GROUPS.items()}
     for target, here, there in (("node2", ["mail"], ["shop"]), ("node1", ["mail", "shop"], []), ("node2", ["mail"], ["shop"])):
-        n1.check(f"holdfast --wait 60 group move shop {target}", timeout=90)
+        n1.check(f"holdfast --wait 60 group move --no-hold shop {target}", timeout=90)
         assert (mounted(n1), mounted(n2)) == ({g: g for g in here}, {g: g for g in there})
 
 

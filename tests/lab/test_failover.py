@@ -43,7 +43,7 @@ def test_orderly_move(cluster, tmp_path, figures):
     target = others(cluster, owner)[0]
     kernel = KernelLog(target)
     with Client(cluster, tmp_path / "acks", figures, "orderly move") as client:
-        target.check(f"holdfast --wait 60 group move records {target.name}", timeout=90)
+        target.check(f"holdfast --wait 60 group move --no-hold records {target.name}", timeout=90)
         assert cluster.wait_owner(target, other_than=owner) is target
         client.progress()
     kernel.has_no_errors()

@@ -30,5 +30,5 @@ def test_a_disk_grows_under_load(lab, figures):
     written = int(n1.check("wc -l </run/written"))
     n1.wait("writes go on", f"test $(wc -l </run/written) -gt {written + 5}")
     assert n1.run("test -e /run/refused").rc != 0, "a write was refused"
-    n1.check("systemctl kill writer; holdfast --wait 60 group move db node2", timeout=90)
+    n1.check("systemctl kill writer; holdfast --wait 60 group move --no-hold db node2", timeout=90)
     assert int(n2.check("df -m --output=size /srv/db | tail -1")) > 400

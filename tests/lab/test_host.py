@@ -126,7 +126,7 @@ def test_errors_that_ext4_goes_on_with_are_told(cluster):
 def test_what_others_write_to_the_journal_is_no_history(cluster):
     owner, other = cluster.owner_and_other("records")
     node = cluster.nodes[0]
-    node.check(f"holdfast --wait 90 group move records {other.name}", timeout=120)
+    node.check(f"holdfast --wait 90 group move --no-hold records {other.name}", timeout=120)
     # The same entries once more, of another group.
     node.check("journalctl -b -t holdfastd HOLDFAST_KIND=GROUP_OWNER -n 1 -o export | grep -aE '^(MESSAGE|SYSLOG_I|HOLDFAST)[A-Z_]*=' | "
                "sed s/records/forged/g | runuser -u nobody -- logger --journald && journalctl --sync && journalctl -q HOLDFAST_OBJECT=forged | grep .")

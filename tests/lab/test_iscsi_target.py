@@ -51,7 +51,7 @@ def test_it_moves_under_a_file_system(cluster):
     goes_on(cluster)
     for _ in range(2):
         owner, other = cluster.owner_and_other(GROUP)
-        other.check(f"holdfast --wait 90 group move {GROUP} {other.name}", timeout=120)
+        other.check(f"holdfast --wait 90 group move --no-hold {GROUP} {other.name}", timeout=120)
         goes_on(cluster)
         assert owner.run(f"ls /sys/kernel/config/target/iscsi/{TARGET}").rc != 0
 

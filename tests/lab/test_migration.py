@@ -110,7 +110,7 @@ def test_a_group_moves_to_holdfast_and_back(lab, disks):
     reader.follow(GUIDE, "Before you begin")
     reader.follow(GUIDE, "Move a group")
     assert page(lab) == "first"
-    n1.check("holdfast --wait 180 group move web n2 --yes", timeout=200)
+    n1.check("holdfast --wait 180 group move --no-hold web n2 --yes", timeout=200)
     n2.check("echo second >/var/www/html/index.html")
     assert page(lab) == "second"
 
@@ -141,5 +141,5 @@ def test_the_import_finds_the_disks_below_a_stack_and_a_partition(lab, disks):
     assert not report["gaps"], report
     n1.check(f"sed -i 's/\"{n1.name}\"/\"n1\"/' /root/shop.toml && cryptsetup close vault && mdadm --stop /dev/md7", timeout=60)
     n1.check("holdfast apply --merge --yes /root/shop.toml && holdfast --wait 180 group online shop", timeout=240)
-    n1.check("touch /srv/data/a /srv/logs/b && holdfast --wait 180 group move shop n2 --yes", timeout=240)
+    n1.check("touch /srv/data/a /srv/logs/b && holdfast --wait 180 group move --no-hold shop n2 --yes", timeout=240)
     n2.check("test -e /srv/data/a && test -e /srv/logs/b")

@@ -166,7 +166,7 @@ def test_a_repeat_admits_clients_without_an_outage(nodes):
     assert run(second, f"grep 10.77.1.0 {ETC}/pg_hba.conf") == "host all all 10.77.1.0/24 scram-sha-256"
     assert psql(first, "SELECT pg_postmaster_start_time()") == started
     assert run(second, query) == "10"
-    run(first, f"holdfast --wait 600 group move db {second.name}")
+    run(first, f"holdfast --wait 600 group move --no-hold db {second.name}")
     assert run(first, query) == "10"
     assert psql(second, "SHOW listen_addresses") == DB_ADDRESS
 
@@ -213,7 +213,7 @@ def test_mariadb_and_the_way_back(nodes):
     output = run(first, f"{PREPARE} maria --move-data")
     assert f"Connected from {second.name} to {MARIA_ADDRESS}" in output and "group copy-config maria" in output
     run(second, f"{client} 'INSERT INTO shop.test VALUES (2)'")
-    run(first, f"holdfast --wait 600 group move maria {second.name}")
+    run(first, f"holdfast --wait 600 group move --no-hold maria {second.name}")
     assert run(first, f"{client} 'SELECT sum(n), @@bind_address FROM shop.test'").split() == ["3", f"127.0.0.1,{MARIA_ADDRESS}"]
 
     with changed(first, "holdfast cluster maintenance group:maria", "holdfast cluster maintenance --off group:maria"):

@@ -87,7 +87,7 @@ def test_it_moves(cluster):
     for _ in range(2):
         owner = cluster.wait_owner(cluster.nodes[0], GROUP)
         other = next(n for n in cluster.nodes if n is not owner)
-        owner.check(f"holdfast --wait 60 group move {GROUP} {other.name}", timeout=90)
+        owner.check(f"holdfast --wait 60 group move --no-hold {GROUP} {other.name}", timeout=90)
         writes(other, 20)
         assert registered(other) == len(paths(other))
 
@@ -104,7 +104,7 @@ def test_a_path_that_appears_on_a_standby_does_not_keep_the_disk_read_only(clust
     cluster.wait_all()
     add_path(standby)
     assert is_table_read_only(standby)
-    owner.check(f"holdfast --wait 60 group move {GROUP} {standby.name}", timeout=90)
+    owner.check(f"holdfast --wait 60 group move --no-hold {GROUP} {standby.name}", timeout=90)
     assert not is_table_read_only(standby) and "holdfast-gate" not in standby.check("dmsetup table")
     writes(standby, 30)
     standby.check("multipathd reload map mpatha")
@@ -126,10 +126,10 @@ def test_a_disk_without_a_map_warns_until_the_hint_is_followed(cluster):
 
     standby.check(f"multipath -f mpatha && multipath -w 3{cluster.lab.storage.luns[1].naa}", timeout=60)
     assert "no multipath map" in owner.run("holdfast cluster check", timeout=180).out
-    owner.check(f"holdfast --wait 60 group move {GROUP} {standby.name}", timeout=90)
+    owner.check(f"holdfast --wait 60 group move --no-hold {GROUP} {standby.name}", timeout=90)
     (warning,) = cluster.wait("the status warns", warnings)
-    owner.check(f"holdfast --wait 60 group move {GROUP} {owner.name}", timeout=90)
+    owner.check(f"holdfast --wait 60 group move --no-hold {GROUP} {owner.name}", timeout=90)
     standby.check(warning.rpartition(": ")[2], timeout=60)
-    owner.check(f"holdfast --wait 60 group move {GROUP} {standby.name}", timeout=90)
+    owner.check(f"holdfast --wait 60 group move --no-hold {GROUP} {standby.name}", timeout=90)
     assert not warnings()
     writes(standby, 40)

@@ -76,7 +76,7 @@ def test_locks_of_version_4_survive_a_slow_nfsdcld(cluster):
     for prepare in "rm -f", "test -f":
         owner, other = cluster.owner_and_other(GROUP)
         owner.wait("the client is on record", "test -z \"$(grep -L ^v4-client /srv/nas/.holdfast-nfs-locks-* 2>&1)\"")
-        other.check(f"{prepare} /var/lib/nfs/nfsdcld/main.sqlite && holdfast --wait 120 group move {GROUP} {other.name}", timeout=150)
+        other.check(f"{prepare} /var/lib/nfs/nfsdcld/main.sqlite && holdfast --wait 120 group move --no-hold {GROUP} {other.name}", timeout=150)
         goes_on(cluster)
         assert "BlockingIOError" in other.run("python3 /root/lock.py /srv/nas/four/locked 0").err, "the client has lost its lock"
         other.check(f"rm {DROP_IN} && systemctl daemon-reload", timeout=90)
@@ -87,7 +87,7 @@ def test_it_moves_under_a_writer(cluster):
     goes_on(cluster)
     for _ in range(2):
         _, other = cluster.owner_and_other(GROUP)
-        other.check(f"holdfast --wait 90 group move {GROUP} {other.name}", timeout=120)
+        other.check(f"holdfast --wait 90 group move --no-hold {GROUP} {other.name}", timeout=120)
         goes_on(cluster)
 
 
@@ -119,11 +119,11 @@ def test_locks_of_version_3_move_too(cluster):
     hold_the_lock(cluster)
     owner, other = cluster.owner_and_other(GROUP)
     assert is_refused(cluster, other)
-    other.check(f"holdfast --wait 90 group move {GROUP} {other.name}", timeout=120)
+    other.check(f"holdfast --wait 90 group move --no-hold {GROUP} {other.name}", timeout=120)
     assert is_refused(cluster, owner), "two clients have the same lock"
     kernel_module.load(owner)
     owner.check("mkdir -p /run/own; exportfs -o fsid=7 10.77.0.0/16:/run/own", timeout=60)
-    owner.check(f"holdfast --wait 90 group move {GROUP} {owner.name}", timeout=120)
+    owner.check(f"holdfast --wait 90 group move --no-hold {GROUP} {owner.name}", timeout=120)
     assert is_refused(cluster, other), "two clients have the same lock"
     cluster.nodes[2].check("systemctl stop locker; umount /mnt/locks", timeout=60)
 
@@ -150,7 +150,7 @@ def test_a_client_that_statd_knows_from_before_is_put_on_record(cluster):
     owner.check(f"holdfast --wait 90 group online {GROUP}", timeout=120)
     hold_the_lock(cluster)
     owner.wait("the client is on record", "grep -q ^server /srv/nas/.holdfast-nfs-locks-*")
-    other.check(f"holdfast --wait 90 group move {GROUP} {other.name}", timeout=120)
+    other.check(f"holdfast --wait 90 group move --no-hold {GROUP} {other.name}", timeout=120)
     assert is_refused(cluster, owner), "two clients have the same lock"
     cluster.nodes[2].check("systemctl stop locker; umount /mnt/locks", timeout=60)
 
@@ -166,7 +166,7 @@ def test_somebody_changes_other_exports(cluster):
         assert "/srv/nas" in owner.check("cat /var/lib/nfs/etab"), command
         goes_on(cluster)
     assert cluster.status(owner)["groups"] == before
-    other.check(f"holdfast --wait 90 group move {GROUP} {other.name}", timeout=120)  # a slip in /etc/exports keeps nobody
+    other.check(f"holdfast --wait 90 group move --no-hold {GROUP} {other.name}", timeout=120)  # a slip in /etc/exports keeps nobody
     assert "/srv/nas" not in owner.check("exportfs -ra 2>/dev/null; cat /var/lib/nfs/etab")
     goes_on(cluster)
 

@@ -54,7 +54,7 @@ def test_a_disk_that_is_online_elsewhere_is_read_only(cluster):
     other.wait("the disk is protected", f"grep -q 1 /sys/block/{disk.rpartition('/')[2]}/ro", 60)
     assert "not permitted" in other.run(f"dd if=/dev/zero of={disk} bs=4096 count=1 oflag=direct").err
     assert other.run(f"mount {disk} /mnt").rc != 0
-    other.check(f"holdfast --wait 60 group move records {other.name}", timeout=90)
+    other.check(f"holdfast --wait 60 group move --no-hold records {other.name}", timeout=90)
     assert cluster.wait_owner(other, other_than=owner) is other
     assert other.check(f"cat /sys/block/{disk.rpartition('/')[2]}/ro").strip() == "0"
 
@@ -69,7 +69,7 @@ def test_a_node_that_hangs_is_reset_by_its_watchdog(cluster, figures):
     owner = cluster.wait_owner(cluster.nodes[0])
     survivor = next(node for node in cluster.nodes if node is not owner)
     arm_watchdog(cluster, owner)
-    survivor.check(f"holdfast --wait 60 group move records {owner.name}", timeout=90)
+    survivor.check(f"holdfast --wait 60 group move --no-hold records {owner.name}", timeout=90)
     owner.check("systemctl stop holdfastd", timeout=90)
     assert "did not stop" not in owner.check("dmesg"), "an orderly end leaves the watchdog armed"
     owner.check("systemctl start holdfastd", timeout=90)
@@ -95,9 +95,9 @@ def test_a_removed_node_that_cannot_end_something_is_reset(cluster, figures):
     for node in cluster.nodes:
         node.put(script, STUBBORN, mode=0o755, persist=True)
     survivor.check(f"holdfast group create app && holdfast resource create app --group app --type script Script={script}")
-    survivor.check(f"holdfast --wait 60 group online app && holdfast --wait 60 group move app {owner.name}", timeout=150)
+    survivor.check(f"holdfast --wait 60 group online app && holdfast --wait 60 group move --no-hold app {owner.name}", timeout=150)
     arm_watchdog(cluster, owner)
-    survivor.check(f"holdfast --wait 60 group move app {owner.name} || holdfast group list | grep 'app.*{owner.name}'", timeout=90)
+    survivor.check(f"holdfast --wait 60 group move --no-hold app {owner.name} || holdfast group list | grep 'app.*{owner.name}'", timeout=90)
     owner.check("touch /run/stuck")
     boot = owner.boot_id()
     cluster.lab.partition([owner], [survivor, cluster.lab.storage])

@@ -21,7 +21,7 @@ def probe(cluster, node, lun, options=""):
 
 
 def move(node, group, to):
-    node.check(f"holdfast --wait 120 group move {group} {to.name}", timeout=150)
+    node.check(f"holdfast --wait 120 group move --no-hold {group} {to.name}", timeout=150)
 
 
 def gate_of(cluster, node, lun):

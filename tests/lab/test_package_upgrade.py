@@ -139,7 +139,7 @@ def test_node_by_node_with_a_running_group(deb, released, lab, tmp_path, figures
             node.check("systemctl enable --now holdfast-metrics.service", timeout=60)
         for unit in HELPER_UNITS:
             node.wait(f"{unit} runs from libexec", f"readlink /proc/$(systemctl show -P MainPID {unit})/exe | grep ^/usr/libexec/holdfast/")
-    standby.check(f"holdfast --wait 90 group move records {owner.name}", timeout=120)
+    standby.check(f"holdfast --wait 90 group move --no-hold records {owner.name}", timeout=120)
     assert cluster.wait_owner(standby) is owner and has_open_gate(owner)
 
     standby.check("dpkg --remove holdfast", timeout=180)

@@ -63,7 +63,7 @@ def test_it_grows_with_its_disk(lab):
     assert int(n1.check(size)) > 400
     n2.check("systemctl stop holdfastd && rmmod holdfast && systemctl start holdfastd", timeout=90)
     n2.wait("it is a member", "holdfast cluster status", 60)
-    n1.wait("it moves", "holdfast --wait 60 group move db node2", 120)
+    n1.wait("it moves", "holdfast --wait 60 group move --no-hold db node2", 120)
     n2.check("grep -q precious /srv/db/data && grep -q '^/dev/sd.*1 /srv/db ' /proc/mounts")
     assert int(n2.check(size)) > 400
     lab.storage.enlarge(1, 768)

@@ -86,7 +86,7 @@ def test_a_wrong_data_directory_on_one_node(cluster):
 def test_a_planned_move(cluster, client):
     owner, other = cluster.owner_and_other(GROUP)
     with client("planned move") as writer:
-        other.check(f"holdfast --wait 60 group move {GROUP} {other.name}", timeout=120)
+        other.check(f"holdfast --wait 60 group move --no-hold {GROUP} {other.name}", timeout=120)
         cluster.wait_owner(other, GROUP, other_than=owner)
         writer.progress()
     assert "database system was shut down at" in other.check(f"tail -n 20 /var/log/postgresql/postgresql-{VERSION}-main.log"), "it had to recover"

@@ -56,7 +56,7 @@ def words_on_lun(lab):
 def test_old_writes_do_not_overwrite_the_next_owner(lab, cluster, number):
     case = ("multipath queue", "iSCSI recovery", "crash")[number % 3]
     first, second = cluster.nodes
-    second.check("holdfast --wait 90 group move db node1", timeout=120)
+    second.check("holdfast --wait 90 group move --no-hold db node1", timeout=120)
     for block in WRITERS:
         first.check(f"systemd-run --quiet --collect --unit writer-{block} sh -c 'while {write_command(first, 'old', block)}; do sleep 0.1; done'")
     cluster.wait("the writers run", lambda: words_on_lun(lab) == {b"old"})
@@ -92,14 +92,14 @@ def test_old_writes_do_not_overwrite_the_next_owner(lab, cluster, number):
 
 def test_a_node_that_cannot_drain_says_why_and_passes_the_group_on(cluster):
     first, second = cluster.nodes
-    second.check("holdfast --wait 90 group move db node2 && holdfast resource set disk RestartThreshold=0", timeout=120)
+    second.check("holdfast --wait 90 group move --no-hold db node2 && holdfast resource set disk RestartThreshold=0", timeout=120)
     first.check("systemd-run --quiet --collect --unit opener sh -c 'exec sleep 1000 3<>/dev/mapper/mpatha'")
     try:
         first.wait("the disk is open", "test -b /proc/$(systemctl show -P MainPID opener)/fd/3", 30)
         pid = first.check("systemctl show -P MainPID opener").strip()
-        second.run("holdfast --wait 90 group move db node1", timeout=120)
+        second.run("holdfast --wait 90 group move --no-hold db node1", timeout=120)
         assert cluster.wait_owner(second, "db") is second
         assert f"may still be pending: pid {pid} (sleep)" in first.journal("-b -u holdfastd -n 100")
     finally:
         first.check("systemctl stop opener && holdfast resource set disk --unset RestartThreshold")
-    second.check("holdfast --wait 90 group move db node1", timeout=120)
+    second.check("holdfast --wait 90 group move --no-hold db node1", timeout=120)

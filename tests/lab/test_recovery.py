@@ -27,7 +27,7 @@ def test_groups_return_to_their_preferred_nodes_after_a_patch(cluster):
     homes = {"records": first, "other": second}
     for group, node in homes.items():
         first.check(f"holdfast group set {group} PreferredOwners={node.name} AutoFailbackType=1")
-        first.check(f"holdfast --wait 120 group move {group} {node.name}", timeout=150)
+        first.check(f"holdfast --wait 120 group move --no-hold {group} {node.name}", timeout=150)
     boot = second.boot_id()
     first.check("holdfast --yes cluster patch --reboot -- true", timeout=900)
     second.wait_reboot(boot)

@@ -30,7 +30,7 @@ def cluster(lab):
 def moved(cluster, group: str):
     """Its new owner."""
     _, other = cluster.owner_and_other(group)
-    other.check(f"holdfast --wait 60 group move {group} {other.name}", timeout=90)
+    other.check(f"holdfast --wait 60 group move --no-hold {group} {other.name}", timeout=90)
     return other
 
 

@@ -144,14 +144,14 @@ def test_the_key_stays_in_its_file(cluster):
 
 def test_a_killed_monitor_leaves_no_stack_behind(cluster):
     owner, other = cluster.owner_and_other("twin")
-    cluster.holdfast(f"group move vault {owner.name}")
+    cluster.holdfast(f"group move --no-hold vault {owner.name}")
     before = cluster.record()["serial"]
     owner.check("kill -KILL $(pgrep -P $(systemctl show -p MainPID --value holdfastd) -x holdfast-monito)")
     cluster.wait("the mirror has started again", lambda: cluster.record()["serial"] != before, 180)
     for group in GROUPS:
         assert cluster.wait_owner(other, group, timeout=240)
     for group in "vault", "twin":
-        cluster.holdfast(f"group move {group} {other.name}")
+        cluster.holdfast(f"group move --no-hold {group} {other.name}")
     assert owner.check("grep ^md /proc/mdstat; dmsetup ls --target crypt | grep -v 'No devices'; true") == ""
 
 
@@ -159,7 +159,7 @@ def test_power_cuts_under_load_lose_no_write_and_no_lock(cluster, tmp_path, figu
     client, address = cluster.lab.nodes[2], cluster.addresses_of
     owner, other = cluster.owner_and_other("twin")
     for group in GROUPS:
-        cluster.holdfast(f"group move {group} {owner.name}")
+        cluster.holdfast(f"group move --no-hold {group} {owner.name}")
     client.put(WRITER, Path(__file__).with_name("acked_blocks.py"))
     client.check(f"mkdir -p /mnt/smb /mnt/nas && mount -t nfs -o vers=4.2,hard,timeo=50 {address['nas']}:/ /mnt/nas && "
                  f"mount -t cifs -o user=backup,password=sesame,cache=none,echo_interval=5 //{address['smb']}/share /mnt/smb", timeout=240)
@@ -183,7 +183,7 @@ def test_power_cuts_under_load_lose_no_write_and_no_lock(cluster, tmp_path, figu
 
         all_continue(owner)
         for group in GROUPS:
-            cluster.holdfast(f"group move {group} {other.name}")
+            cluster.holdfast(f"group move --no-hold {group} {other.name}")
         owner, other = other, owner
         all_continue(owner)
         for cut in range(POWER_CUTS):
@@ -282,7 +282,7 @@ def test_a_rebuild_survives_a_move_and_a_half_can_be_taken_offline(cluster):
     cluster.holdfast("resource online twin-disk-b")
     owner.wait("the rebuild runs", "grep -q recovery /proc/mdstat", 180)
     assert not cluster.record()["survivor"], "a half was added before the survivor was withdrawn"
-    cluster.holdfast(f"group move twin {other.name}")
+    cluster.holdfast(f"group move --no-hold twin {other.name}")
     owner.check("echo 200000 >/proc/sys/dev/raid/speed_limit_max")
     assert other.check("md5sum </srv/twin/big") == digest
     cluster.wait_mirrored()
@@ -308,6 +308,6 @@ def test_luks_on_a_mirror_carries_a_volume_group(cluster):
     other.put(KEY, SECRET, mode=0o600)
     assert "does not unlock" in " ".join(drilled.out.split()), drilled
     cluster.holdfast("group drill twin")
-    cluster.holdfast(f"group move twin {other.name}")
+    cluster.holdfast(f"group move --no-hold twin {other.name}")
     assert other.check("cat /srv/twin/file") == "through all layers\n"
     assert b"through all layers" not in cluster.lab.storage.lun_image(2).read_bytes()

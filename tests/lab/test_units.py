@@ -51,7 +51,7 @@ def test_short_calls_of_systemd_run_are_tracked(cluster):
     """Only a whole machine has the kernel's process events. In a namespace, the monitor polls."""
     owner, _ = cluster.owner_and_other("web")
     owner.put("/run/launch", "for i in $(seq 20); do systemd-run --quiet --unit=launched$i sleep infinity; done; touch /run/launched; exec sleep infinity")
-    owner.check(f"holdfast group create launch && holdfast group move launch {owner.name} && "
+    owner.check(f"holdfast group create launch && holdfast group move --no-hold launch {owner.name} && "
                 "holdfast resource create launch --group launch --type generic-program 'CommandLine=/bin/sh /run/launch' && "
                 "holdfast --wait 60 group online launch", timeout=120)
     owner.wait("all services are started", "test -e /run/launched", 120)
@@ -117,7 +117,7 @@ def test_what_systemd_does_not_notice(cluster):
 
 def test_a_move_and_a_killed_cluster_service(cluster):
     owner, other = cluster.owner_and_other("web")
-    other.check(f"holdfast --wait 60 group move web {other.name}", timeout=90)
+    other.check(f"holdfast --wait 60 group move --no-hold web {other.name}", timeout=90)
     assert owner.run("systemctl is-active demo").rc != 0
     assert other.run("systemctl is-active demo").rc == 0
     pid = main_pid(other)

@@ -77,7 +77,7 @@ def test_it_moves_with_its_data(cluster):
         other = next(n for n in cluster.nodes if n is not owner)
         owner.check(f"echo {number} >/srv/shop/number && dd if=/dev/urandom of=/srv/shop/data bs=1M count=20 status=none")
         digest = owner.check("md5sum </srv/shop/data")
-        first.check(f"holdfast --wait 60 group move {GROUP} {other.name}", timeout=90)
+        first.check(f"holdfast --wait 60 group move --no-hold {GROUP} {other.name}", timeout=90)
         assert other.check("cat /srv/shop/number; md5sum </srv/shop/data") == f"{number}\n{digest}"
         assert volumes_of(owner) == ""
 
@@ -87,7 +87,7 @@ def test_a_disk_grows_without_the_module(cluster, lab):
     node.check("systemctl stop holdfastd && rmmod holdfast && systemctl start holdfastd", timeout=90)
     try:
         cluster.wait_all()
-        node.check(f"holdfast --wait 60 group move {GROUP} {node.name}", timeout=90)
+        node.check(f"holdfast --wait 60 group move --no-hold {GROUP} {node.name}", timeout=90)
         lab.storage.enlarge(2, 512)
         assert f"the space of volume group {GROUP} has grown" in node.check("holdfast disk grow disk2", timeout=90)
     finally:
@@ -117,7 +117,7 @@ def test_thin_volumes_and_snapshots(cluster, extra_volumes):
     # Set-ups of old, where lvm.conf says which groups a boot may activate.
     other.check("printf 'activation {\n  volume_list = [ \"other\" ]\n}\n' >>/etc/lvm/lvmlocal.conf")
     earlier = owner.journal("-b -u holdfastd").splitlines()
-    other.check(f"holdfast --wait 60 group move {GROUP} {other.name}", timeout=90)
+    other.check(f"holdfast --wait 60 group move --no-hold {GROUP} {other.name}", timeout=90)
     assert volumes_of(owner) == ""
     other.check(f"for volume in thin mirrored cached; do dd if=/dev/zero of=/dev/{GROUP}/$volume count=8 conv=fsync,nocreat || exit; done")
     assert not [line for line in owner.journal("-b -u holdfastd").splitlines() if "RESOURCE_DIRTY" in line and line not in earlier]
@@ -158,4 +158,4 @@ def test_a_killed_service_leaves_nothing(cluster):
     assert owner.run("dd if=/dev/mapper/shop-data iflag=direct bs=4096 count=1", timeout=30).rc != 0, "what was cut off answers with errors"
     owner.check("systemctl stop reader")
     owner.wait("it went with its last user", "! dmsetup info shop-data", 30)
-    here.check(f"holdfast --wait 60 group move {GROUP} {owner.name}", timeout=90)
+    here.check(f"holdfast --wait 60 group move --no-hold {GROUP} {owner.name}", timeout=90)

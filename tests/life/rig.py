@@ -10,7 +10,7 @@ import sys
 from collections.abc import Iterator
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from hfcluster import BUILD, NETS, ROOT, ip_in, run  # noqa: E402, F401
+from hfcluster import BUILD, NETS, ROOT, ip_in, run, without_hold  # noqa: E402, F401
 from machines import Machines  # noqa: E402
 from support import Failure, patient, wait_for  # noqa: E402, F401
 from witnesses import WitnessCluster, WitnessNode  # noqa: E402
@@ -70,7 +70,8 @@ class Machine(WitnessNode):
 
     def begin(self, *words: str) -> subprocess.Popen:
         """Starts a holdfast command on this node."""
-        return subprocess.Popen([*self.inside, str(self.build / "bin/holdfast"), "--config", str(self.config), "--json", "--yes", *words],
+        return subprocess.Popen([*self.inside, str(self.build / "bin/holdfast"), "--config", str(self.config), "--json", "--yes",
+                                 *without_hold(self.build, words)],
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
                                 preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
 

@@ -882,7 +882,9 @@ std::optional<api::Command> parse_command(std::istream& words) {
   if (object != "-") command.set_object(object);
   if (target != "-") command.set_target(target);
   for (std::string pair; words >> pair;) {
-    if (pair == "wait") {
+    // Without `hold`, the next event of a history can fall into the time in which a move goes back.
+    if (pair == "wait" || pair == "hold") {
+      command.set_no_hold(pair == "wait" && (command.wait_ms() == 0 || command.no_hold()));
       command.set_wait_ms(90'000);
       continue;
     }

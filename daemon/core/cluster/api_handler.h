@@ -12,6 +12,7 @@
 
 #include "core/cluster/event.h"
 #include "core/cluster/output.h"
+#include "core/commands/hold.h"
 #include "core/commands/plan.h"
 #include "core/explain/explain.h"
 #include "core/failover/placement/situation.h"
@@ -48,8 +49,10 @@ class ApiHandler {
   void on_time();
   Instant next_deadline() const;
   bool is_awaited(Wait::Kind kind) const;
-  // True while a local client of `node stop` waits for the groups of this node to start elsewhere.
+  // True while a local client of `node stop` waits for groups to run elsewhere.
   bool awaits_moved_groups() const;
+  // The present commands no longer wait until their moves have held.
+  void end_holds();
   // Answers all clients when the incarnation ends. A request to stop the node succeeds if its resources have
   // `ended`.
   void close(const std::string& why, bool ended);
@@ -67,6 +70,10 @@ class ApiHandler {
     Instant received;
     Sequence planned_on;   // the newest committed update when the plan was made
     bool retried = false;  // Taken from `conflicted_`.
+    // A stopping node takes no group back, so `node stop` first drains the node until the moves have held.
+    enum class Stage : uint8_t { single, draining, drained } stage = Stage::single;
+    Transaction resume = {};  // Takes back the pause of that drain.
+    std::string drain_remark = {};
   };
   // A command whose plan was invalidated by another update.
   struct Conflicted {
@@ -81,6 +88,7 @@ class ApiHandler {
     bool was_pending = false;
     Instant check_at = {};
     Instant may_leave_at = {};  // For `node stop` of this node: its groups have run elsewhere long enough.
+    Hold hold = {};
   };
 
   void answer(uint64_t client, api::Response response);
@@ -109,7 +117,15 @@ class ApiHandler {
   void retry_conflicted();
   void committed(Waiting waiting);
   bool judge_waiting(Waiting& waiting);  // Returns true if the client was answered.
-  WaitResult judge_departure(const Wait& wait) const;
+  // Replaces the plan of a `node stop` by the plan for its next stage. Leaves other commands unchanged.
+  void plan_stage(Call& call, Result<CommandPlan>& plan);
+  void finish_drain(Waiting& waiting, const WaitResult& result);
+  bool stops_this_node(const Wait& wait) const;
+  // Evaluates the wait and its hold as if the view had these members, and sends the progress.
+  WaitResult judge_with_hold(Waiting& waiting, NodeSet members);
+  void answer_success(const Waiting& waiting);
+  // Answers a `node stop` whose node has left. `groups` is the result of its wait.
+  void answer_stopped(Waiting& waiting, const WaitResult& groups);
 
   const Around around_;
   Instant now_;
@@ -122,6 +138,7 @@ class ApiHandler {
   // Retried in order, one at a time, so that the commands of this node do not invalidate each other again.
   std::deque<Conflicted> conflicted_;
   bool retrying_ = false;
+  Call::Stage retried_stage_ = Call::Stage::single;  // valid while `retrying_`
 };
 
 }  // namespace holdfast::core

@@ -348,6 +348,7 @@ void Core::handle(const ReadinessChecked& e) {
 }
 
 void Core::handle(const StopRequested& e) {
+  api_handler_.end_holds();  // They must not delay a shutdown of the operating system.
   if (!std::holds_alternative<Serving>(life_)) return;
   if (e.restart && now_ + restart_allowance < lease_enforcement_.prolonged_until())
     return leave_for_restart(e.why);

@@ -29,6 +29,11 @@ void add_properties(CLI::App* v, const std::shared_ptr<ChangeOptions>& o, bool c
   if (can_unset) one_each_time(v->add_option("--unset", o->unset, "Return this property to its default"));
 }
 
+void add_no_hold(CLI::App* v, ChangeOptions* o) {
+  v->add_flag("--no-hold", o->no_hold,
+              "Return when the moved groups are online, and not after they have run for 10 s");
+}
+
 void show(Registry& r, CLI::App* parent, const char* help, int (*list)(Context&, const NoOptions&),
           int (*one)(Context&, const ShowOptions&), const char* list_example, const char* show_example) {
   r.verb(parent, "list", help, list_example, std::make_shared<NoOptions>(), list);
@@ -114,6 +119,7 @@ void add_node_verbs(CLI::App* root, Registry& r) {
              &o, node_pause);
   v->add_flag("--drain", o->drain, "Move its groups to other nodes, and wait until they run there");
   v->add_flag("--force", o->force, "Leave groups in place if no other node can run them");
+  add_no_hold(v, o.get());
   change(r, node, "resume", "Let a paused node receive groups again", "  holdfast node resume n1", nullptr,
          node_resume);
   v = change(r, node, "maintenance",
@@ -133,6 +139,7 @@ void add_node_verbs(CLI::App* root, Registry& r) {
              "  holdfast node stop n1 --wait 300", &o, node_stop);
   v->add_flag("--force", o->force,
               "Stop the node even if no other node can run its groups, or the quorum needs its witness");
+  add_no_hold(v, o.get());
   change(r, node, "confirm-off",
          "Confirm that a node is switched off, so that its groups start elsewhere. A wrong confirmation can "
          "destroy data",
@@ -178,6 +185,7 @@ void add_group_verbs(CLI::App* root, Registry& r) {
              group_move);
   v->add_option("NODE", o->target, "The destination. Default: the best node");
   v->add_flag("--force", o->force, "Override a move in progress, or anti-affinity");
+  add_no_hold(v, o.get());
   auto drilled = std::make_shared<DrillOptions>();
   v = r.verb(
       group, "drill",

@@ -162,6 +162,10 @@ int run_command(Context& context, api::Command command, bool waits, const std::s
   auto client = connect(context);
   if (!client) return report_service(context, client.error());
   if (waits) command.set_wait_ms(context.wait_seconds * 1000);
+  if (waits && !context.json)
+    client->on_progress([&](const std::string& text) {
+      context.err << in_one_line(text) << "\n" << std::flush;
+    });
   auto response = client->command(command, service_timeout);
   if (!response) {
     Error error = response.error();

@@ -48,6 +48,8 @@ class Client {
 
   // call() asks `advances` every two seconds while it waits. A true result restarts the timeout of that call.
   void while_waiting(std::function<bool()> advances);
+  // command() then asks holdfastd what it still waits for, and passes each message to `show`.
+  void on_progress(std::function<void(const std::string&)> show);
 
   Result<api::Status> status(Duration timeout);
   // Without the properties of groups and resources: much quicker in a large cluster.

@@ -24,7 +24,7 @@ struct ChangeOptions {
   std::vector<std::string> from_file;  // "Name=FILE": what must not stand in the list of processes
   std::string from_template;           // of a group
   uint64_t seconds = 0;                // of a maintenance
-  bool force = false, drain = false, off = false;
+  bool force = false, drain = false, off = false, no_hold = false;
 };
 struct ShowOptions {
   std::string object;

@@ -24,6 +24,7 @@ api::Command make(C::Verb verb, const ChangeOptions& o) {
   command.set_object(o.object);
   command.set_target(o.target);
   command.set_force(o.force);
+  command.set_no_hold(o.no_hold);
   return command;
 }
 
