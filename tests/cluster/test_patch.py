@@ -6,7 +6,7 @@ import json
 import pytest
 from hfcluster import Cluster
 from machines import Machines
-from scenario import make_group, online_on
+from scenario import add_late_crash, crash_on, make_group, online_on
 
 PATCH = 'holdfast --json cluster status >"$HERE/seen"; echo "patched $(cat "$HERE/seen" | wc -l)"; touch /run/reboot-required'
 
@@ -20,7 +20,7 @@ def test_node_by_node_with_reboots_and_this_one_last():
         assert plan.returncode == 0 and [line.split(":")[0] for line in plan.stdout.splitlines()] == ["n2", "n3", "n1"], plan
         assert "groups move: web to " in plan.stdout and not machines.boots
 
-        done = machines.holdfast(n1, "--yes", "cluster", "patch", "--", "sh", "-c", PATCH)
+        done = machines.holdfast(n1, "--yes", "cluster", "patch", "--no-hold", "--", "sh", "-c", PATCH)
         assert done.returncode == 0, done
         assert machines.boots == ["n2", "n3"], "its own reboot is left to the person"
         assert "all other nodes are done" in done.stdout and "n2 | patched" in done.stdout, done
@@ -31,7 +31,7 @@ def test_node_by_node_with_reboots_and_this_one_last():
 
         machines.reboot(n1)
         # Any node can end it.
-        rest = machines.holdfast(n2, "--yes", "cluster", "patch", "--resume")
+        rest = machines.holdfast(n2, "--yes", "cluster", "patch", "--no-hold", "--resume")
         assert rest.returncode == 0 and "every node is done: n2, n3, n1" in rest.stdout, rest
         assert {n["state_text"] for n in n2.status()["nodes"]} == {"Up"}
         assert online_on(c, "web", n3)
@@ -89,3 +89,49 @@ def test_it_waits_until_groups_have_separated():
         n1.cli("group", "set", "copy", "PreferApartFrom=locks", "FailbackDelay=5")
         done = machines.holdfast(n1, "--yes", "cluster", "patch", "--no-reboot", "--", "true")
         assert done.returncode == 0 and "'copy' should run apart" in done.stdout.partition("n1: moving the groups")[0], done
+
+
+def breaks_db(c, *nodes):
+    """Returns an update after which the program of `db` crashes on these nodes."""
+    return "--", "sh", "-c", "".join(f'[ "$HERE" != {node.folder} ] || echo 10.99.1.{node.number}/ >>{c.folder}/broken; ' for node in nodes)
+
+
+def test_it_does_not_touch_a_node_whose_group_comes_back():
+    with Cluster(2) as c, Machines(c) as machines:
+        n1, n2 = c.nodes
+        add_late_crash(c, on=n2)
+        crash_on(n1)
+        stopped = machines.holdfast(n1, "--yes", "cluster", "patch", "--reboot", "--", "echo", "patched")
+        assert stopped.returncode == 1 and "the group runs on n2" in stopped.stderr, stopped
+        assert "patched" not in stopped.stdout and not machines.boots
+
+
+@pytest.mark.long
+def test_it_stops_at_the_first_damaged_node():
+    with Cluster(3) as c, Machines(c) as machines:
+        n1, n2, n3 = c.nodes
+        add_late_crash(c, on=n3)
+        n1.cli("group", "set", "db", "PreferredOwners=n3,n2,n1")
+        stopped = machines.holdfast(n1, "--yes", "cluster", "patch", "--no-reboot", *breaks_db(c, *c.nodes))
+        assert stopped.returncode == 1 and "may have damaged node n2" in stopped.stderr, stopped
+        assert (c.folder / "broken").read_text() == f"10.99.1.{n2.number}/\n" and c.group_online("db", n1) == "n1"
+
+
+@pytest.mark.long
+def test_it_does_not_reboot_a_node_that_runs_a_group_again():
+    with Cluster(2) as c, Machines(c) as machines:
+        n1, n2 = c.nodes
+        add_late_crash(c, on=n2, seconds=3)
+        crash_on(n1)
+        stopped = machines.holdfast(n1, "--yes", "cluster", "patch", "--no-hold", "--reboot", "--", "sleep", "5")
+        assert stopped.returncode == 1 and "runs on the drained node again" in stopped.stderr and not machines.boots, stopped
+
+
+@pytest.mark.long
+def test_it_sees_a_crash_loop_across_nodes():
+    with Cluster(2) as c, Machines(c) as machines:
+        n1, _ = c.nodes
+        add_late_crash(c, seconds=3)
+        n1.cli("group", "set", "db", "FailoverThreshold=100")
+        stopped = machines.holdfast(n1, "--yes", "cluster", "patch", "--no-hold", "--no-reboot", *breaks_db(c, *c.nodes))
+        assert stopped.returncode == 1 and "resource 'db'" in stopped.stderr, stopped

@@ -223,7 +223,7 @@ def test_upgrade(used):
     n1 = used.nodes[0]
     level = n1.status()["functional_level"]
     with Machines(used) as machines:
-        assert machines.holdfast(n1, "--yes", "cluster", "patch", "--no-reboot", "--", "true").returncode == 0
+        assert machines.holdfast(n1, "--yes", "cluster", "patch", "--no-hold", "--no-reboot", "--", "true").returncode == 0
     for node in used.nodes:
         used.upgrade(node, BUILD / "next-1")
     used.wait_members(used.nodes)

@@ -195,7 +195,9 @@ void add_cluster_verbs(CLI::App* root, Registry& r) {
   auto* reboot = v->add_flag("--reboot", patch->reboot, "Always reboot each node");
   v->add_flag("--no-reboot", patch->no_reboot, "Never reboot")->excludes(reboot);
   v->add_flag("--dry-run", patch->dry_run, "Run the checks and show the plan, but change nothing");
-  v->add_flag("--force", patch->force, "Patch a node even if the quorum needs its witness");
+  v->add_flag("--force", patch->force, "Patch a node even if the quorum or a service needs it");
+  v->add_flag("--no-hold", patch->no_hold,
+              "Start the command when the moved groups are online, and not after they have run for 10 s");
   v->add_flag("--resume", patch->resume, "Continue a stopped run at the same node");
   v->add_flag("--skip", patch->skip, "Continue a stopped run, and treat the command on that node as done");
   v->add_flag("--forget", patch->forget, "Cancel a stopped run");

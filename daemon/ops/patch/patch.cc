@@ -118,7 +118,7 @@ int cluster_patch(Context& c, const PatchOptions& o) {
   const std::string before = record.run;
   record.run = pki::random_uuid();
   if (!o.ssh.empty()) record.ssh = o.ssh;  // This node may need other ssh options.
-  Patch patch(c, own, record, o.force);
+  Patch patch(c, own, record, o.force, o.no_hold);
   const auto nodes = patch.nodes_left(status);
   if (auto fit = patch.check(status); !fit) return report(c, fit.error());
   if (o.dry_run) {

@@ -2,15 +2,15 @@
 
 #include <algorithm>
 #include <iostream>
+#include <map>
 #include <nlohmann/json.hpp>
-#include <set>
 #include <utility>
 
 #include "base/text/shell_word.h"
 #include "base/time/clock.h"
 #include "base/version.h"
 #include "holdfast/named.h"
-#include "model/lun/survival.h"
+#include "model/properties/bounds.h"
 #include "model/quorum/witnesses.h"
 #include "ops/nodes/preflight.h"
 #include "ops/patch/patch_services.h"
@@ -26,9 +26,9 @@ constexpr Duration poll_interval = Duration::seconds(2), ask_limit = Duration::s
 constexpr Duration regroup_timeout = Duration::seconds(20);
 // A resource is briefly Failed before it restarts or fails over.
 constexpr Duration lasting_failure = Duration::seconds(10);
-// A broken program is briefly Online before it exits.
+// A broken program is briefly Online before it exits. This replaces `proven_after` with --no-hold.
 constexpr Duration check_again_after = Duration::seconds(5);
-// A restart before each of this many checks is a crash loop.
+// A resource that restarts or moves before this many checks is in a crash loop.
 constexpr int restart_checks = 3;
 // The local command has no timeout, because killing it could leave an installation half done.
 constexpr Duration without_end = Duration::seconds(int64_t{365} * 86400);
@@ -54,6 +54,14 @@ api::Command order(api::Command::Verb verb, const std::string& node) {
   drain->set_name("Drain");
   drain->set_value("1");
   return out;
+}
+
+// holdfastd words its refusal for the command of the preview.
+Error as_refusal_to_patch(const std::string& node, Error error) {
+  const size_t colon = error.message.starts_with("Cannot ") ? error.message.find(": ") : std::string::npos;
+  error.message = fmt::format("Cannot patch node {}: {}", node,
+                              colon == std::string::npos ? error.message : error.message.substr(colon + 2));
+  return error;
 }
 
 }  // namespace
@@ -87,9 +95,10 @@ Result<api::Status> settled_status(Context& c) {
   }
 }
 
-Status Patch::send(const api::Command& command) const {
+Result<api::Response> Patch::send(const api::Command& command) const {
   HOLDFAST_TRY(auto client, connect(c_));
-  return client.command(command, service_timeout).map([](auto&&) {});
+  client.on_progress([&](const std::string& text) { tell(command.object(), "wait", text); });
+  return client.command(command, service_timeout);
 }
 
 Result<std::string> Patch::ask(const std::string& node, const char* script) const {
@@ -145,14 +154,6 @@ Status Patch::others_are_up(const api::Status& status, const std::string& node) 
   return {};
 }
 
-Status Patch::check_majority_without(const api::Status& status, const std::string& node) const {
-  if (force_ || !is_in(node, core::survival_of(status, core::witnesses_in(status)).needed_nodes)) return {};
-  return fail(ErrorCode::busy,
-              fmt::format("Cannot patch node {}: the quorum needs the witness on this node", node), 0,
-              "Repair or add witnesses: holdfast quorum status. With --force, all groups stop while this "
-              "node reboots");
-}
-
 Status Patch::await_witness(const std::string& node) const {
   return wait_until(node, "the witness of the node did not return", [&]() -> std::string {
     const auto now = settled_status(c_);
@@ -169,25 +170,61 @@ Status Patch::await_witness(const std::string& node) const {
   });
 }
 
-Status Patch::can_be_spared(const std::string& node, std::vector<std::string>* moves) const {
+Result<api::Forecast> Patch::preview_without(const std::string& node) const {
+  HOLDFAST_TRY(const auto status, settled_status(c_));
   HOLDFAST_TRY(auto client, connect(c_));
+  const auto* state = client::find_named(status.nodes(), node);
   api::WhatIf supposed;
-  *supposed.add_commands() = order(api::Command::NODE_PAUSE, node);
+  // holdfastd never stops a node that is down, or the only node. The update may have stopped holdfastd.
+  if (state != nullptr && (state->state() == node_down || state->state() == node_joining))
+    supposed.add_fail(node);
+  else
+    *supposed.add_commands() =
+        order(status.nodes_size() == 1 ? api::Command::NODE_PAUSE : api::Command::NODE_STOP, node);
   auto forecast = client.what_if(supposed, service_timeout);
-  if (!forecast) {
-    Error error = forecast.error();
-    error.message = fmt::format("Cannot drain node {}: {}", node, error.message);
-    return fail(error);
-  }
-  for (const auto& move : forecast->moves()) {
-    if (move.to().empty())
-      return fail(
-          ErrorCode::busy,
-          fmt::format("Cannot drain node {}: no other node would take group '{}'", node, move.group()), 0,
-          fmt::format("Show the reasons with: holdfast why group {}", shell_word(move.group())));
-    if (moves) moves->push_back(move.group() + " to " + move.to());
-  }
+  // The preview of a failure shows an outage without a refusal, and so does a release before 0.3.
+  if (const std::string group = forecast ? find_stranded(status, *forecast) : ""; !group.empty())
+    forecast = fail(ErrorCode::busy, fmt::format("group '{}' would not run without the node", group), 0,
+                    fmt::format("Show the reasons with: holdfast whatif --fail {}", node));
+  if (forecast) return forecast;
+  const Error error = as_refusal_to_patch(node, forecast.error());
+  const bool has_answered = client.descriptor() >= 0;
+  if (!force_ || !has_answered) return fail(error);
+  api::Forecast forced;
+  forced.add_warnings(error.message + ". Continuing because of --force");
+  return forced;
+}
+
+Status Patch::check_survival(const std::string& node) const {
+  api::Forecast forecast;
+  RETURN_IF_ERROR(
+      wait_until(node, "the checks of the other nodes did not finish", [&]() -> Result<std::string> {
+        HOLDFAST_TRY(forecast, preview_without(node));
+        return force_ ? "" : forecast.pending_checks();
+      }));
+  for (const auto& warning : forecast.warnings()) tell(node, "warning", "Warning: " + warning);
   return {};
+}
+
+Status Patch::check_drained(const std::string& node) const {
+  HOLDFAST_TRY(const auto status, settled_status(c_));
+  RETURN_IF_ERROR(others_are_up(status, node));
+  const std::string group = find_running_on(status, node);
+  if (group.empty() || force_) return {};
+  return fail(
+      ErrorCode::busy, fmt::format("group '{}' runs on the drained node again", group), 0,
+      fmt::format("Show the cause with 'holdfast why group {}', and move the group away with: holdfast "
+                  "node pause {} --drain",
+                  shell_word(group), node));
+}
+
+// The command may have taken a long time.
+Status Patch::check_before_reboot(const std::string& node) const {
+  HOLDFAST_TRY(const auto status, settled_status(c_));
+  RETURN_IF_ERROR(others_are_up(status, node));
+  RETURN_IF_ERROR(await_services(node, running_elsewhere(status, record_.running, node), false, drained_));
+  RETURN_IF_ERROR(check_survival(node));
+  return check_drained(node);
 }
 
 Result<std::vector<std::string>> Patch::readiness_problems_of(const std::string& node) const {
@@ -205,8 +242,7 @@ Status Patch::check(const api::Status& status) const {
     if (node != own_) RETURN_IF_ERROR(remote_.check(node, status.cluster_id()));
     // A preview would be misleading while a node is out of service.
     if (!record_.away.empty()) continue;
-    RETURN_IF_ERROR(check_majority_without(status, node));
-    RETURN_IF_ERROR(can_be_spared(node, nullptr));
+    RETURN_IF_ERROR(preview_without(node).map([](auto&&) {}));
   }
   return {};
 }
@@ -217,7 +253,16 @@ Status Patch::show_plan(const api::Status& status) const {
                                                    : "; then reboot if the system requires it";
   for (const auto& node : nodes_left(status)) {
     std::vector<std::string> moves;
-    if (record_.away.empty()) RETURN_IF_ERROR(can_be_spared(node, &moves));
+    if (record_.away.empty()) {
+      RETURN_IF_ERROR(check_survival(node));
+      HOLDFAST_TRY(auto client, connect(c_));
+      api::WhatIf supposed;
+      *supposed.add_commands() = order(api::Command::NODE_PAUSE, node);
+      supposed.mutable_commands(0)->set_force(force_);
+      HOLDFAST_TRY(const auto forecast, client.what_if(supposed, service_timeout));
+      for (const auto& move : forecast.moves())
+        if (!move.to().empty()) moves.push_back(move.group() + " to " + move.to());
+    }
     tell(node, "plan",
          (moves.empty() ? "has no group to move" : "groups move: " + join(moves, ", ")) +
              "; then: " + line_of(record_.command) + reboot +
@@ -231,31 +276,29 @@ Status Patch::save() {
   return write_patch(client, record_, record_.run);
 }
 
-Status Patch::drain(const std::string& node) {
+Status Patch::drain(const std::string& node, bool is_repeated) {
   HOLDFAST_TRY(const auto before, settled_status(c_));
   RETURN_IF_ERROR(others_are_up(before, node));
-  std::set<std::string> online;
-  for (const auto& group : before.groups())
-    if (group.state_text() == "Online" && !group.parallel() && group.instance_of().empty())
-      online.insert(group.name());
+  if (is_repeated) RETURN_IF_ERROR(check_survival(node));
   tell(node, "drain", "moving the groups away");
   api::Command command = order(api::Command::NODE_PAUSE, node);
   command.set_wait_ms(static_cast<uint32_t>(limit().ms()));
-  RETURN_IF_ERROR(send(command));
-  // The service waits for the groups itself, unless it runs a release before 0.3, as it does during an
+  command.set_force(force_);
+  command.set_no_hold(no_hold_);
+  const Instant began = uptime_now();
+  HOLDFAST_TRY(const auto response, send(command));
+  // The drain also succeeds if a group has found a third node. Its answer lists the nodes that have failed.
+  for (const auto& failed_on : split(response.text(), ','))
+    if (is_in(failed_on, record_.done) && !force_)
+      return fail(ErrorCode::io,
+                  fmt::format("the update may have damaged node {}: {}", failed_on, response.message()));
+  // holdfastd has waited until the groups have held, except in these cases. It runs another release during an
   // upgrade.
-  if (before.software() == version_text()) online.clear();
-  RETURN_IF_ERROR(wait_until(node, "the groups did not come online elsewhere", [&]() -> std::string {
-    const auto now = settled_status(c_);
-    if (!now) return now.error().text();
-    for (const auto& group : now->groups())
-      if (online.contains(group.name()) && group.state_text() != "Online")
-        return fmt::format("group '{}' is {}: {}", group.name(), group.state_text(), group.reason());
-    return "";
-  }));
-  HOLDFAST_TRY(const auto after, settled_status(c_));
-  RETURN_IF_ERROR(others_are_up(after, node));
-  return check_majority_without(after, node);
+  if (before.software() != version_text() || is_repeated || force_ || uptime_now() - began >= limit())
+    RETURN_IF_ERROR(await_services(node, running_elsewhere(before, record_.running, node), false));
+  HOLDFAST_TRY(drained_, settled_status(c_));
+  RETURN_IF_ERROR(check_drained(node));
+  return preview_without(node).map([](auto&&) {});
 }
 
 Status Patch::run_command(const std::string& node) const {
@@ -294,14 +337,11 @@ Result<Patch::Outcome> Patch::reboot(const std::string& node) const {
   if (now && *now != record_.boot_id) return Outcome::done;
   if (node == own_) {
     RETURN_IF_ERROR(now.map([](auto&&) {}));
-    HOLDFAST_TRY(const auto status, settled_status(c_));
-    RETURN_IF_ERROR(check_majority_without(status, node));
+    RETURN_IF_ERROR(check_before_reboot(node));
     return Outcome::reboot_is_yours;
   }
   if (now) {
-    HOLDFAST_TRY(const auto others, settled_status(c_));  // The command may have taken a long time.
-    RETURN_IF_ERROR(others_are_up(others, node));
-    RETURN_IF_ERROR(check_majority_without(others, node));
+    RETURN_IF_ERROR(check_before_reboot(node));
     tell(node, "reboot", "rebooting");
     // The connection may close before the answer arrives.
     const auto done = c_.environment.run(remote_.command(node, {"systemctl", "reboot"}), ask_limit);
@@ -338,7 +378,7 @@ Status Patch::bring_back(const std::string& node) const {
     return "";
   }));
   RETURN_IF_ERROR(await_witness(node));
-  RETURN_IF_ERROR(send(order(api::Command::NODE_RESUME, node)));
+  RETURN_IF_ERROR(send(order(api::Command::NODE_RESUME, node)).map([](auto&&) {}));
   RETURN_IF_ERROR(wait_until(node, "the node did not resume", [&]() -> std::string {
     const auto state = state_of();
     if (!state) return state.error().text();
@@ -361,7 +401,8 @@ Result<std::string> Patch::pending_separation(const api::Status& status) const {
   return "";
 }
 
-Status Patch::await_services(const std::string& node, bool apart) const {
+Status Patch::await_services(const std::string& node, const std::vector<std::string>& running, bool apart,
+                             std::optional<api::Status> steady) const {
   Instant failed_since;
   api::Status latest;
   const auto missing = [&]() -> Result<std::string> {
@@ -369,7 +410,7 @@ Status Patch::await_services(const std::string& node, bool apart) const {
     if (!status) return status.error().text();
     if (status->phase() != "member") return "the membership is changing";
     latest = *status;
-    const Outage outage = find_outage(*status, record_.running);
+    const Outage outage = find_outage(*status, running);
     if (!outage.has_failed)
       failed_since = {};
     else if (failed_since.is_never())
@@ -382,18 +423,23 @@ Status Patch::await_services(const std::string& node, bool apart) const {
     // The separation may have begun between the status and the preview.
     if (!separation->empty() || groups_not_apart(*status).empty()) return separation;
     const auto after = connect(c_).and_then([](auto client) { return client.status(service_timeout); });
-    return after ? find_outage(*after, record_.running).text : after.error().text();
+    return after ? find_outage(*after, running).text : after.error().text();
   };
   const auto await = [&] { return wait_until(node, "the services did not recover", missing); };
   Status done = await();
-  for (int checks = 1; done && !record_.running.empty(); ++checks) {
-    const api::Status before = std::exchange(latest, {});
-    sleep_for(check_again_after);
+  std::map<std::string, int> restarts;
+  while (done && !running.empty()) {
+    if (steady) {
+      const auto restarted = find_restarted(*steady, latest, running);
+      if (restarted.empty()) break;
+      for (const auto& name : restarted)
+        if (++restarts[name] == restart_checks)
+          done = fail(ErrorCode::io, fmt::format("resource '{}' keeps restarting", name));
+      if (!done) break;
+    }
+    steady = std::exchange(latest, {});
+    sleep_for(no_hold_ ? check_again_after : core::proven_after);
     done = await();
-    const std::string restarted = find_restarted(before, latest, record_.running);
-    if (restarted.empty()) break;
-    if (done && checks == restart_checks)
-      done = fail(ErrorCode::io, fmt::format("resource '{}' keeps restarting", restarted));
   }
   if (!done)
     done.error().hint = "Repair the service, or take it offline. Find it with: holdfast cluster status";
@@ -401,8 +447,9 @@ Status Patch::await_services(const std::string& node, bool apart) const {
 }
 
 Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
-  if (record_.away != node) {
-    RETURN_IF_ERROR(can_be_spared(node, nullptr));
+  const bool is_repeated = record_.away == node;
+  if (!is_repeated) {
+    RETURN_IF_ERROR(check_survival(node));
     HOLDFAST_TRY(record_.readiness_problems, readiness_problems_of(node));
     HOLDFAST_TRY(const auto before, settled_status(c_));
     record_.running = running_resources(before);
@@ -414,7 +461,7 @@ Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
   }
   if (skip) record_.boot_id.clear();
   if (!skip && record_.boot_id.empty()) {
-    RETURN_IF_ERROR(drain(node));
+    RETURN_IF_ERROR(drain(node, is_repeated));
     RETURN_IF_ERROR(run_command(node));
     RETURN_IF_ERROR(mark_reboot(node));
     RETURN_IF_ERROR(save());  // This also verifies that the run is still ours.
@@ -438,11 +485,12 @@ int Patch::stop(const std::string& node, const Error& error) const {
       fmt::format("The patch run stopped at node {}: {}{}", node, error.message,
                   record_.done.empty() ? "; no node is done" : "; done: " + join(record_.done, ", "));
   const std::string continue_patch =
-      record_.away == node ? fmt::format(
-                                 "Node {} stays paused. Repair it, then retry with 'holdfast cluster patch "
-                                 "--resume', or treat it as done with: holdfast cluster patch --skip",
-                                 node)
-                           : std::string("Continue with: holdfast cluster patch --resume");
+      record_.away == node
+          ? fmt::format(
+                "Node {} stays paused. Repair the cause, then retry with 'holdfast cluster patch "
+                "--resume', or treat it as done with: holdfast cluster patch --skip",
+                node)
+          : std::string("Continue with: holdfast cluster patch --resume");
   out.hint = (error.hint.empty() ? "" : error.hint + "; ") + continue_patch;
   return report(c_, out, error.code == ErrorCode::timeout ? exit_timeout : exit_failed);
 }
@@ -451,7 +499,7 @@ int Patch::continue_patch(const std::vector<std::string>& nodes, bool skip) {
   for (const auto& node : nodes) {
     if (record_.away.empty()) {
       const std::string& last = record_.done.empty() ? node : record_.done.back();
-      if (auto ready = await_services(last, true); !ready) return stop(last, ready.error());
+      if (auto ready = await_services(last, record_.running, true); !ready) return stop(last, ready.error());
     }
     const auto outcome = treat(node, skip && node == record_.away);
     if (!outcome) return stop(node, outcome.error());
@@ -462,7 +510,7 @@ int Patch::continue_patch(const std::vector<std::string>& nodes, bool skip) {
       return exit_ok;
     }
   }
-  if (auto ready = await_services(record_.done.back(), false); !ready)
+  if (auto ready = await_services(record_.done.back(), record_.running, false); !ready)
     return stop(record_.done.back(), ready.error());
   auto client = connect(c_);
   if (!client) return report_service(c_, client.error());

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/strings.h"
+#include "holdfast/named.h"
 #include "model/codes/released_text.h"
 #include "ops/session/resource_goals.h"
 
@@ -39,14 +40,44 @@ Outage find_outage(const api::Status& status, const std::vector<std::string>& ru
   return outage;
 }
 
-std::string find_restarted(const api::Status& before, const api::Status& after,
-                           const std::vector<std::string>& running) {
-  std::map<std::string_view, int64_t> restarts;
-  for (const auto& goal : resource_goals(after)) restarts[goal.resource->name()] += goal.resource->restarts();
-  for (const auto& goal : resource_goals(before))
-    restarts[goal.resource->name()] -= goal.resource->restarts();
-  for (const auto& name : running)
-    if (restarts[name] > 0) return name;
+// A move or a retry resets the restart count, so every difference counts.
+std::vector<std::string> find_restarted(const api::Status& before, const api::Status& after,
+                                        const std::vector<std::string>& running) {
+  const auto starts_in = [](const api::Status& status) {
+    std::map<std::string, std::pair<uint64_t, uint32_t>> starts;
+    for (const auto& goal : resource_goals(status))
+      starts[goal.resource->name()] = {goal.group->generation(), goal.resource->restarts()};
+    return starts;
+  };
+  auto earlier = starts_in(before), later = starts_in(after);
+  std::vector<std::string> restarted = running;
+  std::erase_if(restarted, [&](const std::string& name) { return earlier[name] == later[name]; });
+  return restarted;
+}
+
+std::vector<std::string> running_elsewhere(const api::Status& status, std::vector<std::string> running,
+                                           const std::string& node) {
+  for (const auto& goal : resource_goals(status))
+    if (!goal.group->instance_of().empty() && goal.group->owner() == node)
+      std::erase(running, goal.resource->name());
+  return running;
+}
+
+std::string find_running_on(const api::Status& status, const std::string& node) {
+  for (const auto& goal : resource_goals(status)) {
+    const std::string& state = goal.resource->state_text();
+    if (goal.group->owner() == node && goal.group->instance_of().empty() &&
+        (goal.is_online() || state == "OnlinePending" || state == "OfflinePending"))
+      return goal.group->name();
+  }
+  return "";
+}
+
+std::string find_stranded(const api::Status& status, const api::Forecast& forecast) {
+  for (const auto& move : forecast.moves()) {
+    const auto* group = move.to().empty() ? client::find_named(status.groups(), move.group()) : nullptr;
+    if (group != nullptr && group->state_text() == "Online") return group->name();
+  }
   return "";
 }
 

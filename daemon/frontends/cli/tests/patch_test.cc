@@ -65,8 +65,11 @@ struct PlayedCluster {
     if (request.has_node_preflight()) r.mutable_node_preflight()->set_node("n1");
     if (request.has_what_if() && request.what_if().commands(0).object() == needed) {
       r.set_error(static_cast<uint32_t>(ErrorCode::busy));
-      r.set_message("group 'db' has no other node to go to");
+      r.set_message("Cannot stop node '" + needed + "': group 'db' has no other node to go to");
     } else if (request.has_what_if()) {
+      if (pending_previews > 0 && --pending_previews > 0)
+        r.mutable_forecast()->set_pending_checks("n3 is being checked");
+      if (!warning.empty()) r.mutable_forecast()->add_warnings(warning);
       auto* move = r.mutable_forecast()->add_moves();
       move->set_group("web");
       move->set_to("n3");
@@ -83,6 +86,7 @@ struct PlayedCluster {
     if (request.has_command()) {
       const auto& command = request.command();
       orders.push_back((command.verb() == C::NODE_PAUSE ? "drain " : "resume ") + command.object());
+      if (command.verb() == C::NODE_PAUSE) needed = needed_after_drain;
       states[command.object()] = command.verb() == C::NODE_PAUSE ? 2 : 0;
       core::Edit edit;
       if (taken_over) tree.apply(edit.set("patch", "Run", "another one's").done(), Sequence{++sequence});
@@ -106,7 +110,8 @@ struct PlayedCluster {
   size_t runs() const { return read_file(cli.folder + "/ran").value_or("").size() / 4; }
 
   std::map<std::string, int32_t> states;
-  std::string needed, boot_id = "boot-1", due = "fine";
+  int pending_previews = 0;
+  std::string warning, needed, needed_after_drain, boot_id = "boot-1", due = "fine";
   bool taken_over = false;  // Happens during the drain.
   core::Tree tree;
   uint64_t sequence = 0;
@@ -145,7 +150,7 @@ TEST(Patch, IsRefusedWhenTheClusterCouldNotBearIt) {
   refused("node n3 is Paused");
   c.states["n3"] = 0;
   c.needed = "n2";
-  refused("node n2: group 'db' has no other node to go to");
+  refused("Cannot patch node n2: group 'db' has no other node to go to");
   c.needed.clear();
   c.cli.context.environment.run = [](const std::vector<std::string>&, Duration) {
     return ProgramResult{0, "-- holdfast --\n{\"cluster_id\": \"c1\", \"node_name\": \"n3\"}\n"};
@@ -210,6 +215,38 @@ TEST(Patch, TheRebootOfThisNodeIsLeftToThePerson) {
   EXPECT_THAT(c.orders, ElementsAre("drain n1", "resume n1"));
   EXPECT_EQ(c.runs(), 1u);
   EXPECT_FALSE(c.tree.exists("patch"));
+}
+
+TEST(Patch, WaitsForPendingChecksAndShowsPastFailures) {
+  PlayedCluster c;
+  c.begin([](PatchRecord& r) { r.done = {"n2", "n3"}; });
+  c.pending_previews = 3;
+  c.warning = "'web' has failed on n3";
+  ASSERT_EQ(c.run({"--resume"}), exit_ok) << c.cli.err.str();
+  EXPECT_THAT(c.cli.out.str(),
+              HasSubstr("waiting: n3 is being checked\nn1: Warning: 'web' has failed on n3\nn1: moving"));
+}
+
+TEST(Patch, AsksAgainBeforeTheRebootUnlessForced) {
+  PlayedCluster c;
+  c.begin([](PatchRecord& r) {
+    r.done = {"n2", "n3"};
+    r.away = "n1";
+    r.boot_id = "boot-1";
+  });
+  c.needed = "n1";
+  EXPECT_EQ(c.run({"--resume"}), exit_failed);
+  EXPECT_THAT(c.cli.err.str(), HasSubstr("Cannot patch node n1: group 'db'"));
+  EXPECT_EQ(c.run({"--resume", "--force"}), exit_ok) << c.cli.err.str();
+  EXPECT_THAT(c.cli.out.str(), HasSubstr("Continuing because of --force"));
+}
+
+TEST(Patch, AsksAgainAfterTheDrain) {
+  PlayedCluster c;
+  c.begin([](PatchRecord& r) { r.done = {"n2", "n3"}; });
+  c.needed_after_drain = "n1";
+  EXPECT_EQ(c.run({"--resume"}), exit_failed);
+  EXPECT_EQ(c.runs(), 0u);
 }
 
 TEST(Patch, ResumingTakesOverTheRecord) {
