@@ -24,6 +24,8 @@ namespace {
 constexpr Duration poll_interval = Duration::seconds(2), ask_limit = Duration::seconds(30);
 // A node that joins or leaves causes a regroup of a few milliseconds.
 constexpr Duration regroup_timeout = Duration::seconds(20);
+// The status shows a fault of a witness at once. A preview knows it only when the quorum owner has recorded it.
+constexpr Duration witness_record_time = Duration::seconds(3);
 // A resource is briefly Failed before it restarts or fails over.
 constexpr Duration lasting_failure = Duration::seconds(10);
 // A broken program is briefly Online before it exits. This replaces `proven_after` with --no-hold.
@@ -172,6 +174,10 @@ Status Patch::await_witness(const std::string& node) const {
 
 Result<api::Forecast> Patch::preview_without(const std::string& node) const {
   HOLDFAST_TRY(const auto status, settled_status(c_));
+  const auto is_faulty = [](const auto& witness) {
+    return witness.state() != "current" || !witness.unreachable_from().empty();
+  };
+  if (std::ranges::any_of(status.quorum().witnesses(), is_faulty)) sleep_for(witness_record_time);
   HOLDFAST_TRY(auto client, connect(c_));
   const auto* state = client::find_named(status.nodes(), node);
   api::WhatIf supposed;
