@@ -436,6 +436,8 @@ void ApiHandler::plan_stage(Call& call, Result<CommandPlan>& plan) {
       return;
     }
     plan->transaction.MergeFrom(call.resume);
+    plan->wait = call.drain_wait;
+    plan->wait.kind = Wait::Kind::node_gone;
     if (plan->remark.empty()) plan->remark = call.drain_remark;
     return;
   }
@@ -478,6 +480,7 @@ void ApiHandler::finish_drain(Waiting& w, const WaitResult& result) {
                                   });
   }
   call.stage = Call::Stage::drained;
+  call.drain_wait = w.plan.wait;
   call.drain_remark = w.plan.remark;
   w.hold.add_remarks(&call.drain_remark);
   call.command.set_no_hold(true);

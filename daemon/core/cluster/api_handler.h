@@ -74,6 +74,7 @@ class ApiHandler {
     enum class Stage : uint8_t { single, draining, drained } stage = Stage::single;
     Transaction resume = {};  // Takes back the pause of that drain.
     std::string drain_remark = {};
+    Wait drain_wait = {};  // Its groups must still run when the node has left.
   };
   // A command whose plan was invalidated by another update.
   struct Conflicted {
