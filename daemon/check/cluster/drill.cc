@@ -57,8 +57,10 @@ Verdict judge(const Context& c, const std::string& group, const Subjects& subjec
   if (!found) return out;
   for (const auto& readiness_problem : found->readiness_problems())
     out.why.push_back(text_of(readiness_problem));
+  // The node itself reports only a missing key, and releases before 0.5.0 not even that.
   for (const auto& readiness_problem : try_files(*client, subjects.with_files))
-    out.why.push_back(text_of(readiness_problem));
+    if (std::string text = text_of(readiness_problem); !is_in(text, out.why))
+      out.why.push_back(std::move(text));
   for (const auto& note : found->notes()) out.notes.push_back(text_of(note));
   for (const auto& entry : found->config_checksums())
     if (const auto owners = subjects.config_checksums.find(entry.name());

@@ -15,6 +15,7 @@
 #include "base/threads/loop_queue.h"
 #include "base/threads/thread_pool.h"
 #include "base/time/time.h"
+#include "check/node/checkpoint_key.h"
 #include "config/node_config.h"
 #include "model/condition/evidence.h"
 #include "model/database/tree.h"
@@ -68,7 +69,8 @@ class NodePreflight {
   std::set<uint32_t> wanted_;   // the fingerprints for the next check, if evidence is missing
   Instant evidence_pause_until_;
   std::vector<std::string> reported_off_;
-  std::string trouble_;  // that was logged
+  std::string trouble_;                    // that was logged
+  CheckpointKeyCheck key_check_{config_};  // belongs to `lane_`
   WorkerThread lane_{"foresight"};
 };
 
