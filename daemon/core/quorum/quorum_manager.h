@@ -102,7 +102,7 @@ class QuorumManager {
   // Creation time of the LUN as last read, or 0 if it does not belong to this cluster.
   uint64_t created_ms() const;
   bool holding() const { return holding_; }
-  bool degraded() const { return has_witnesses() ? holding_ && !majority_.has_votes() : degraded_; }
+  bool degraded() const { return holding_ && (has_witnesses() ? !majority_.has_votes() : degraded_); }
   // Q3: true only on the session that took the reservation. A lost arbitration may have opened another
   // session, or removed the key.
   bool may_write() const { return holding_ && !degraded() && (has_witnesses() || session_.keyed()); }
