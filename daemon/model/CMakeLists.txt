@@ -6,6 +6,7 @@ holdfast_library(holdfast_state DIRECTORIES relations state condition mirror quo
 holdfast_library(holdfast_model DIRECTORIES lun configuration LINK holdfast_state)
 
 holdfast_test(database_test DIRECTORIES database/tests codes/tests LINK holdfast_state)
+holdfast_test(condition_test DIRECTORIES condition/tests LINK holdfast_state)
 holdfast_test(health_test DIRECTORIES health/tests LINK holdfast_codes)
 holdfast_test(lun_format_test DIRECTORIES lun/tests LINK holdfast_model)
 holdfast_test(configuration_test DIRECTORIES configuration/tests LINK holdfast_core_commands)

@@ -55,6 +55,7 @@ GroupVersion version_of_group(const Tree& tree, const std::string& group) {
     checksum.add(name);
     checksum.add(values, {resource::Type, resource::Dependencies, resource::PossibleOwners,
                           resource::PersistentState, resource::CheckpointFiles});
+    checksum.add(tree.exists(resource_path(name) + "/Checkpoints") ? "has files" : "");
     for (const auto& [parameter, value] : tree.key(parameters_path(name)).values) {
       checksum.add(parameter);
       checksum.add(value.SerializeAsString());
