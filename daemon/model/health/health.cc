@@ -118,7 +118,8 @@ class Assessor {
   }
 
   Assessment protection_of_instances() {
-    if (HealthProblem* problem = first_of({own(finding::no_standby), own(warning::new_resource_failed)}))
+    if (HealthProblem* problem = first_of(
+            {own(finding::no_standby), own(warning::new_resource_failed), own(finding::being_checked)}))
       return unprotected(problem, "");
     if (service_.instances.size() > 1)
       return {ServiceState::is_protected, nullptr, "runs on " + some_names(service_.instances)};
@@ -226,9 +227,10 @@ class Assessor {
               fmt::format("{} can take over{}", group_.standby(),
                           off.empty() ? "" : "; runs without " + some_names(off))};
     }
-    return unprotected(first_of({absence_of_standbys(), own(warning::node_not_ready),
-                                 own(finding::no_standby), own(warning::connectivity_lost)}),
-                       group_.standby_problem());
+    return unprotected(
+        first_of({own(finding::being_checked), absence_of_standbys(), own(warning::node_not_ready),
+                  own(finding::no_standby), own(warning::connectivity_lost)}),
+        group_.standby_problem());
   }
 
   bool has_standby_fields() const { return !group_.standby().empty() || !group_.standby_problem().empty(); }
@@ -330,9 +332,12 @@ Health assess_health(const api::Status& status) {
   ProblemList problems(status);
   for (const auto& [name, service] : services_of(status)) {
     auto [state, problem, cause, next] = Assessor(status, service, &problems).assess();
+    // The checks of a standby take seconds, and need no attention.
+    const Severity severity =
+        problem != nullptr && problem->code == finding::being_checked ? Severity::ok : severity_of(state);
     if (problem != nullptr) {
       problem->services.push_back(name);
-      problem->severity = std::min(problem->severity, severity_of(state));
+      problem->severity = std::min(problem->severity, severity);
       cause = problem->text;
       next = problem->next;
     }
@@ -342,7 +347,7 @@ Health assess_health(const api::Status& status) {
     if (failure != nullptr || problem != nullptr)
       problems.explain_group(name, failure != nullptr ? failure : problem);
     health.services.push_back({name, state, service.group->owner(), std::move(cause), std::move(next)});
-    health.severity = std::min(health.severity, severity_of(state));
+    health.severity = std::min(health.severity, severity);
   }
   std::ranges::stable_sort(health.services, {}, &ServiceHealth::state);
   health.problems = problems.grouped();

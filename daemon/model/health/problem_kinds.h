@@ -11,6 +11,7 @@ namespace holdfast::core {
 namespace finding {
 inline constexpr const char* alert_test_failed = "alert-test-failed";
 inline constexpr const char* alert_untested = "alert-untested";
+inline constexpr const char* being_checked = "being-checked";
 inline constexpr const char* failover_untested = "failover-untested";
 inline constexpr const char* fencing_test_failed = "fencing-test-failed";
 inline constexpr const char* fencing_untested = "fencing-untested";

@@ -50,6 +50,26 @@ TEST_F(HealthTest, ANoteDoesNotChangeTheSummary) {
   EXPECT_EQ(health.problems.size(), 1U);
 }
 
+TEST_F(HealthTest, APendingCheckRemovesTheProtectionButNeedsNoAttention) {
+  status_.mutable_groups(0)->clear_standby();
+  status_.mutable_groups(0)->set_standby_problem("n2 is being checked");
+  *status_.add_findings() = make_warning(finding::being_checked, {.group = "db"}, "n2 is being checked");
+  for (const bool is_parallel : {false, true}) {
+    status_.mutable_groups(0)->set_parallel(is_parallel);
+    auto* instance = status_.add_groups();
+    instance->set_name(is_parallel ? "db@n2" : "db@n1");
+    instance->set_instance_of("db");
+    instance->set_owner(is_parallel ? "n2" : "n1");
+    instance->set_state_text("Online");
+    const Health health = assess_health(status_);
+    EXPECT_EQ(health.summary, "db is not protected; web is protected.");
+    EXPECT_EQ(health.severity, Severity::ok);
+    EXPECT_EQ(health.services[0].cause, "n2 is being checked");
+    ASSERT_EQ(health.problems.size(), 1U);
+    EXPECT_EQ(health.problems[0].severity, Severity::note);
+  }
+}
+
 TEST_F(HealthTest, ADeadStandbyIsOneProblem) {
   for (auto& group : *status_.mutable_groups()) {
     group.clear_standby();
