@@ -3,6 +3,7 @@
 
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
+#include "core/failover/placement/node_failures.h"
 #include "model/fencing/fence_device.h"
 #include "model/properties/fields.h"
 #include "model/properties/timing.h"
@@ -127,6 +128,8 @@ Status Planner::cluster_upgrade() {
     return {};
   }
   put("cluster", cluster::FunctionalLevel, common);
+  if (now < level_of_node_failures && common >= level_of_node_failures)
+    seed_node_failures(tree_, context_.wall_time_ms, &edit_);
   plan_.remark = fmt::format("the functional level is now {} (previously {})", common, now);
   return {};
 }

@@ -45,6 +45,7 @@ bool Executor::announced(Instant now) {
   renew_left(edit, joins);
   if (excused_) excuse(edit, node);
   announcing_ = true;
+  announced_at_ = now;
   host_.propose(edit.done(),
                 fmt::format("node '{}' begins to run groups", node_name(host_.database(), host_.self())),
                 [this](const Status& status) {
@@ -193,6 +194,7 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
     }
     unpublished_since_.erase(group.name);
     stop_waits_.erase(group.name);
+    last_failures_.erase(group.name);
     return;
   }
   // A measurement may have arrived, and the result decides about a failover.
@@ -353,6 +355,7 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
   if (active(local)) return;
 
   if (!goal) {
+    if (local.full_disk.is_measuring) note_failure(resource, local, is_on_full_disk(resource), now);
     // A resource that should not run is Offline, even after a failure.
     if (!resource.persistent.value_or(run.group.persistent) || !machine.is<Machine::Exhausted>())
       machine.forget_failures();
@@ -363,8 +366,10 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
   if (machine.is<Machine::Restarting>() && !provided(run, i) && run.switched_off[i])
     machine.forget_failures();
   if (local.wanted) choose_monitor(resource, local);  // The monitor starts while the providers come online.
+  if (!local.silent_disk.empty() && local.wanted && provided(run, i))
+    machine.explain(fmt::format("Waiting until the disk of '{}' answers again", local.silent_disk));
   // A running dependent still belongs to the previous start of this resource.
-  if (!provided(run, i) || awaits_provider(resource) || needed(run, i) ||
+  if (!provided(run, i) || !local.silent_disk.empty() || awaits_provider(resource) || needed(run, i) ||
       !may_start(run, resource, local, now))
     return;
   if (!std::exchange(local.wanted, true)) choose_monitor(resource, local);

@@ -21,6 +21,7 @@
 #include "core/failover/executor/resource_machine.h"
 #include "core/failover/placement/dirty_groups.h"
 #include "core/failover/placement/failover_host.h"
+#include "core/failover/placement/node_failures.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/placement/relation_state.h"
 #include "model/relations/dependency_graph.h"
@@ -116,6 +117,7 @@ class Executor {
     size_t context = 0;   // context_hash() of the last ONLINE or REFRESH
     Start start;
     Outage outage;
+    std::string silent_disk;  // An online disk that does not answer, and that the resource is or needs.
     FullDisk full_disk;
     uint64_t check_request = 0;    // the newest for its plug-in
     uint64_t clear_in = 0;         // The generation in which no removed node can still run it (R3).
@@ -229,11 +231,21 @@ class Executor {
   void follow_outages(const GroupRun& run, Instant now);
   void follow_disk_outage(const std::string& disk, Local& local, Instant now);
   bool is_outage_shared(const std::string& disk) const;
+  void await_late_disk(const failover::ResourceFacts& resource, Local& local, Instant now);
+  static std::string silent_disk_of(const GroupRun& run, size_t i);
+
+  // executor_failures.cc
+  void note_failure(const failover::ResourceFacts& resource, const Local& local, bool is_excused,
+                    Instant now);
+  NodeFailure own_failure(const std::string& group) const;
+  OutagePhase outage_phase(const std::string& group) const;
+  bool add_failure(Edit& edit, const GroupRun& run, Instant now);
 
   // executor_space.cc
   uint64_t next_check_request();
   std::vector<std::string> measured_providers(const failover::ResourceFacts& resource) const;
   bool is_full(const std::string& filesystem) const;
+  bool is_on_full_disk(const failover::ResourceFacts& resource) const;
   void request_measurement(const std::vector<std::string>& filesystems, FullDisk* state, Instant now);
   bool awaits_measurement(const failover::ResourceFacts& resource, Local& local, Instant now);
   void restart_on_full_disk(const failover::ResourceFacts& resource, Local& local, Instant now);
@@ -259,6 +271,11 @@ class Executor {
     bool expired = false;
   };
 
+  struct LastFailure {  // of a group on this node
+    Instant at;
+    std::optional<NodeFailure> unstored;
+  };
+
   FailoverHost& host_;
   std::unique_ptr<failover::RelationState> relation_state_;  // Created on demand, until the next change.
   std::map<std::string, StopWait> stop_waits_;               // by group
@@ -271,6 +288,7 @@ class Executor {
   std::map<std::string, Instant> unpublished_since_;       // Groups whose stored states are outdated.
   std::map<std::string, Turn> turns_;                      // by group
   std::map<std::string, Instant> supervised_;              // groups, and when to check them again
+  std::map<std::string, LastFailure> last_failures_;       // by group
   LocalMonitors monitors_;
   std::map<std::string, GroupRun> runs_;
   std::multimap<std::string, std::string> former_claims_;
@@ -284,6 +302,7 @@ class Executor {
   std::string beside_owner_;
   uint64_t next_order_ = 1;
   uint64_t check_requests_ = 0;  // the newest number
+  Instant announced_at_;         // when this incarnation began to run groups
   Instant all_held_at_;          // When the removed nodes have suspended everything.
   Instant wake_at_ = Instant::infinite();
 };

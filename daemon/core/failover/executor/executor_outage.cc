@@ -11,6 +11,8 @@ namespace {
 
 // The state of the quorum changes without an update.
 constexpr Duration outage_recheck_after = Duration::seconds(1);
+// After a cold start, the other nodes need this time to publish the disks that they lack.
+constexpr Duration missing_disks_known_after = Duration::seconds(15);
 
 Duration in_ms(uint64_t number) {
   return Duration::milliseconds(static_cast<int64_t>(number));
@@ -55,11 +57,50 @@ void Executor::follow_disk_outage(const std::string& disk, Local& local, Instant
   if (local.machine.is<Machine::Exhausted>()) outage = {};
 }
 
+// An outage also begins when a disk that has been online before is missing at its start, as after a power cut
+// of the whole site. A disk that an administrator has just added, changed or moved must fail promptly.
+void Executor::await_late_disk(const failover::ResourceFacts& resource, Local& local, Instant now) {
+  const Tree& tree = host_.database();
+  if (resource.type != physical_disk::type_name || local.start.has_succeeded ||
+      !local.machine.has_found_no_device() || resource.restart_request != 0 ||
+      tree.find_value(resource_path(resource.name), resource::OnlineMs) == nullptr ||
+      !failover::mirror_of(tree, resource.name).empty())
+    return;
+  const Instant known_at = announced_at_ + missing_disks_known_after;
+  if (!is_outage_shared(resource.name) &&
+      (now >= known_at || !failover::read_group(tree, resource.group).return_to.is_none()))
+    return;
+  if (local.outage.since.is_never()) local.outage.since = now;
+  local.outage.excused_until = std::max(local.outage.excused_until, known_at);
+  follow_disk_outage(resource.name, local, now);
+}
+
+// Call this for the providers first. One alternative that answers is enough, such as one half of a mirror.
+std::string Executor::silent_disk_of(const GroupRun& run, size_t i) {
+  const failover::ResourceFacts& resource = run.resources[i];
+  if (resource.type == physical_disk::type_name && online(*run.locals[i]) &&
+      !published_value(run.locals[i]->machine.published(), published_name::unreachable).empty())
+    return resource.name;
+  for (const auto& either : resource.needs) {
+    std::string disk;
+    bool one_answers = false;
+    for (const auto& name : either)
+      if (const auto found = run.graph.index.find(name);
+          found != run.graph.index.end() && online(*run.locals[found->second])) {
+        disk = run.locals[found->second]->silent_disk;
+        one_answers = one_answers || disk.empty();
+      }
+    if (!one_answers && !disk.empty()) return disk;
+  }
+  return {};
+}
+
 void Executor::follow_outages(const GroupRun& run, Instant now) {
   for (const size_t i : run.graph.providers_first) {
     const failover::ResourceFacts& resource = run.resources[i];
     Local& local = *run.locals[i];
     const bool was_waiting = local.awaits_storage;
+    local.silent_disk = silent_disk_of(run, i);
     // A stop must not hang in a write that waits for the disk.
     if (!run.goals[i] || resource.type != physical_disk::type_name || !resource.other_half.empty())
       local.outage = {};

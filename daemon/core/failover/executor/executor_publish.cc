@@ -243,7 +243,8 @@ void Executor::publish(const GroupRun& run, const std::vector<std::string>& reso
     add_pending_changes(edit, name);
   }
   end_supervision(edit, group, resources, now);
-  bool urgent = add_activity(edit, run) || settled || is_awaited;
+  const bool has_failure = add_failure(edit, run, now);
+  bool urgent = add_activity(edit, run) || settled || is_awaited || has_failure;
   if (tree.get(path, group::ReportRequested)) {
     edit.unset(path, group::ReportRequested);
     urgent = true;

@@ -59,11 +59,18 @@ void Executor::count_failure(const std::string& name, Local& local, Instant now)
   const auto facts = failover::read_resource(host_.database(), name);
   if (facts.maintenance || failover::read_group(host_.database(), facts.group).maintenance)
     return machine.count_failure(facts, Machine::Blame::maintenance, now);
-  if (now < local.outage.excused_until && (local.outage.since.is_never() || machine.may_blame_storage()))
-    return machine.count_failure(facts, Machine::Blame::storage, now);
-  if (awaits_measurement(facts, local, now)) return;
-  if (!local.full_disk.filesystem.empty()) return restart_on_full_disk(facts, local, now);
-  machine.count_failure(facts, Machine::Blame::resource, now);
+  await_late_disk(facts, local, now);
+  const bool lacks_storage =
+      now < local.outage.excused_until && (local.outage.since.is_never() || machine.may_blame_storage());
+  if (lacks_storage)
+    machine.count_failure(facts, Machine::Blame::storage, now);
+  else if (awaits_measurement(facts, local, now))
+    return;
+  else if (!local.full_disk.filesystem.empty())
+    restart_on_full_disk(facts, local, now);
+  else
+    machine.count_failure(facts, Machine::Blame::resource, now);
+  note_failure(facts, local, lacks_storage || is_on_full_disk(facts), now);
 }
 
 void Executor::terminate(const std::string& name, Local& local, Instant now) {
@@ -89,6 +96,7 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
     unpublished_since_.erase(group);
     stop_waits_.erase(group);
     turns_.erase(group);
+    last_failures_.erase(group);
   }
   if (locals_.empty()) return;
   std::map<std::string_view, bool> new_generation;  // For each group, whether its generation has changed.

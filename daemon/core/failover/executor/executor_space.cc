@@ -57,6 +57,10 @@ bool Executor::is_full(const std::string& filesystem) const {
          !published_value(found->second.machine.published(), published_name::full).empty();
 }
 
+bool Executor::is_on_full_disk(const failover::ResourceFacts& resource) const {
+  return std::ranges::any_of(measured_providers(resource), [&](const auto& name) { return is_full(name); });
+}
+
 void Executor::request_measurement(const std::vector<std::string>& filesystems, FullDisk* state,
                                    Instant now) {
   state->request = next_check_request();

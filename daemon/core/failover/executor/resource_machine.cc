@@ -94,6 +94,11 @@ bool ResourceMachine::may_blame_storage() const {
   return !is_in(error_, std::array{conflict, invalid_argument, unsupported, corrupt, foreign, permission});
 }
 
+bool ResourceMachine::has_found_no_device() const {
+  using enum ErrorCode;
+  return is_in(error_, std::array{not_found, unreachable, timeout, connection_lost});
+}
+
 void ResourceMachine::on_order(monitor::Order::Action action, const ResourceFacts& facts, Instant now) {
   const Instant limit = now + facts.pending_timeout + report_slack;
   HOLDFAST_ASSERT(!is<Orphaned>());  // R7

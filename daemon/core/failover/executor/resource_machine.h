@@ -120,6 +120,8 @@ class ResourceMachine {
   void forget_failures();
   // True if the last failure may have been caused by a disk that does not answer.
   bool may_blame_storage() const;
+  // True if the last failure was a device that is missing or does not answer.
+  bool has_found_no_device() const;
   void explain(std::string message) { message_ = std::move(message); }
   void add_published(std::string item) { published_.push_back(std::move(item)); }
 

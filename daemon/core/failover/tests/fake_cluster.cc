@@ -98,8 +98,10 @@ void FakeNode::order(monitor::Order order) {
                   (theirs.type == "physical-disk" || theirs.type == "filesystem"))
                 theirs.fenced = other.lost;
       if (!b.online_hangs)
-        finish(b.online + cluster_.delay(),
-               b.online_fails || b.online_fails_on.count(id_.value) ? monitor::FAILED : monitor::ONLINE, 0);
+        finish(
+            b.online + cluster_.delay(),
+            b.online_fails || b.online_fails_on.count(id_.value) ? monitor::FAILED : monitor::ONLINE,
+            b.online_fails || b.online_fails_on.count(id_.value) ? static_cast<uint32_t>(b.online_error) : 0);
       break;
     }
     case monitor::Order::OFFLINE:
@@ -364,8 +366,9 @@ void FakeCluster::finish(FakeNode& n, const std::string& name, uint64_t order, m
   auto& r = n.resources[name];
   if (r.order != order) return;
   note("n" + std::to_string(n.self().value) + " " + name + " is " + monitor::State_Name(state));
-  r.state = state;
-  r.live = state == monitor::ONLINE || error != 0;
+  const bool was_starting = std::exchange(r.state, state) == monitor::ONLINE_PENDING &&
+                            error == static_cast<uint32_t>(behaviours[name].online_error);
+  r.live = state == monitor::ONLINE || (error != 0 && !was_starting);
   monitor::Report out;
   out.set_resource(name);
   out.set_order(order);

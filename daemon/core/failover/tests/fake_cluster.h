@@ -25,8 +25,9 @@ struct Behaviour {
   Duration online = Duration::milliseconds(5);
   Duration offline = Duration::milliseconds(5);
   bool online_fails = false;
-  std::set<uint64_t> online_fails_on;  // on these nodes
-  bool online_hangs = false;           // Hangs until it is terminated.
+  std::set<uint64_t> online_fails_on;      // on these nodes
+  ErrorCode online_error = ErrorCode::ok;  // of these failures
+  bool online_hangs = false;               // Hangs until it is terminated.
   bool offline_hangs = false;
   bool offline_fails = false;
   int terminate_fails = 0;  // The number of failing attempts.
