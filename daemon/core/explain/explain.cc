@@ -20,6 +20,7 @@
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/readiness.h"
+#include "model/state/shown_state.h"
 
 namespace holdfast::core {
 namespace {
@@ -88,13 +89,12 @@ void say_why_not_online(const ClusterContext& around, const std::string& resourc
                         google::protobuf::RepeatedPtrField<std::string>* because) {
   const Tree& tree = around.tree;
   const Tree::Key& key = tree.key(resource_path(resource));
-  const auto state = effective_resource_state(tree, around.members, resource);
+  const auto [state, message] = shown_resource(tree, around.members, resource);
   if (state == ResourceState::online) return;
   const std::string name = "resource '" + resource + "'";
   const auto group = failover::read_group(tree, key.get(resource::Group));
   if (auto question = disk_question(tree, resource); !question.empty()) *because->Add() = question;
-  if (const auto message = key.get(resource::Message);
-      !message.empty() && key.get(resource::StateGeneration) == group.generation)
+  if (!message.empty())
     *because->Add() =
         fmt::format("{} is {} on '{}': {}", name, to_string(state), node_name(tree, group.owner), message);
   if (!wanted_online(tree, resource)) {
@@ -112,7 +112,7 @@ void say_why_not_online(const ClusterContext& around, const std::string& resourc
   for (const auto& dependency : key.get(resource::Dependencies)) {
     std::string missing;
     for (const auto& provider : failover::alternatives(dependency)) {
-      const auto its = effective_resource_state(tree, around.members, provider);
+      const auto its = shown_resource(tree, around.members, provider).state;
       if (its == ResourceState::online) {
         missing.clear();
         break;
@@ -235,11 +235,11 @@ Result<api::Explanation> explain(const ClusterContext& around, const api::WhyReq
   const auto resources = tree.resources_of(group);
   bool online;
   if (resource.empty()) {
-    const auto state = effective_group_state(tree, around.members, group);
+    const auto state = shown_group_state(tree, around.members, group, resources);
     out.set_state(std::string(to_string(state)));
     online = state == GroupState::online;
   } else {
-    const auto state = effective_resource_state(tree, around.members, resource);
+    const auto state = shown_resource(tree, around.members, resource).state;
     out.set_state(std::string(to_string(state)));
     online = state == ResourceState::online;
   }

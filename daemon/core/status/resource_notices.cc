@@ -54,7 +54,7 @@ void add_readiness_notes(const Tree& tree, NodeId node, api::Status* status) {
                fmt::format("node '{}', resource '{}': ", name, resource), note);
 }
 
-void warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string& group,
+bool warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string& group,
                            const std::vector<std::string>& resources, api::Status* status) {
   for (const auto& name : resources) {
     const ResourceState state = resource_state(tree, name, members);
@@ -63,6 +63,7 @@ void warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string&
     const auto block = [&](const std::string& cause, std::string next) {
       warn(status, warning::group_offline, {.group = group},
            fmt::format("group '{}' is stopped{}", group, cause), std::move(next));
+      return true;
     };
     if (state == ResourceState::online_pending &&
         !published_value(published, published_name::unreachable).empty())
@@ -80,6 +81,7 @@ void warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string&
       if (const std::string command = leave_maintenance_command(tree, name); !command.empty())
         return block(", and in maintenance: " + waiting, "To start it after the update, run: " + command);
   }
+  return false;
 }
 
 std::string leave_maintenance_command(const Tree& tree, const std::string& resource) {

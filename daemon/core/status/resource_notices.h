@@ -14,7 +14,8 @@ void add_resource_notices(const api::ResourceStatus& resource, api::Status* stat
 // Adds the notes of the readiness checks of a member.
 void add_readiness_notes(const Tree& tree, NodeId node, api::Status* status);
 // For a pending group: warns if it cannot start without a repair or a command.
-void warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string& group,
+// Returns true if it has added a warning.
+bool warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string& group,
                            const std::vector<std::string>& resources, api::Status* status);
 // Returns the command that ends the maintenance which covers the resource, or an empty string.
 std::string leave_maintenance_command(const Tree& tree, const std::string& resource);

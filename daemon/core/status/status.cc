@@ -26,6 +26,7 @@
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/readiness.h"
+#include "model/state/shown_state.h"
 #include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
 #include "proto/published.h"
@@ -204,17 +205,17 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
   std::string key = group_path(name);
   bool wanted = tree.number(key, group::PersistentState) != 0;
   const std::string next = "Show the details with: holdfast why group " + shell_word(name);
-  if (state == GroupState::pending) {
-    warn_of_blocked_start(tree, members, name, resources, status);
-  } else if (state == GroupState::failed) {
+  const bool has_cause = state != GroupState::online && state != GroupState::failed &&
+                         warn_of_blocked_start(tree, members, name, resources, status);
+  if (state == GroupState::failed) {
     warn(status, warning::group_failed, {.group = name}, with_reason("group '" + name + "' failed", reason),
          next);
-  } else if (wanted && state == GroupState::offline &&
+  } else if (wanted && !has_cause && state == GroupState::offline &&
              std::ranges::any_of(resources,
                                  [&](const auto& resource) { return wanted_online(tree, resource); })) {
     warn(status, warning::group_offline, {.group = name},
          with_reason(fmt::format("group '{}' should be online, but is offline", name), reason), next);
-  } else if (wanted && state == GroupState::partial_online) {
+  } else if (wanted && !has_cause && state == GroupState::partial_online) {
     warn(status, warning::group_partly_online, {.group = name},
          with_reason(fmt::format("group '{}' is only partly online", name), reason), next);
   }
@@ -231,13 +232,9 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
 }
 
 std::string first_failure(const Tree& tree, NodeSet members, const std::vector<std::string>& resources) {
-  for (const auto& name : resources) {
-    const Tree::Key& key = tree.key(resource_path(name));
-    const std::string check = published_value(key.get(resource::Published), published_name::failed_check);
-    if (!check.empty() || effective_resource_state(tree, members, name) == ResourceState::failed)
-      return with_reason(fmt::format("resource '{}' failed", name),
-                         check.empty() ? key.get(resource::Message) : check);
-  }
+  for (const auto& name : resources)
+    if (const auto [state, message] = shown_resource(tree, members, name); state == ResourceState::failed)
+      return with_reason(fmt::format("resource '{}' failed", name), message);
   return {};
 }
 
@@ -252,14 +249,7 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
     std::string key = group_path(name);
     auto* out = status->add_groups();
     const auto& resources = failover::resources_in(index, name);
-    auto state = derive_group_state(tree, name, members, resources);
-    const auto check_failed = [&](const std::string& resource) {
-      return !published_value(tree.get(resource_path(resource), resource::Published),
-                              published_name::failed_check)
-                  .empty();
-    };
-    if (state == GroupState::online && std::ranges::any_of(resources, check_failed))
-      state = GroupState::failed;
+    const GroupState state = shown_group_state(tree, members, name, resources);
     NodeId owner{tree.get(key, group::Owner)}, to{tree.get(key, group::MoveTo)};
     out->set_name(name);
     out->set_state(static_cast<int32_t>(state));
@@ -350,7 +340,7 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
                 group = tree.get(key, resource::Group);
     if (is_absent_instance(tree, members, group)) continue;
     auto* out = status->add_resources();
-    auto state = effective_resource_state(tree, members, name);
+    const auto [state, message] = shown_resource(tree, members, name);
     out->set_name(name);
     out->set_type(type);
     out->set_group(group);
@@ -358,10 +348,9 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
     out->set_state_text(std::string(to_string(state)));
     const uint64_t generation = tree.get(group_path(group), group::Generation);
     // A report from an earlier generation is obsolete.
-    if (tree.get(key, resource::StateGeneration) == generation) {
-      out->set_message(tree.get(key, resource::Message));
+    if (tree.get(key, resource::StateGeneration) == generation)
       out->set_restarts(static_cast<uint32_t>(tree.get(key, resource::Restarts)));
-    }
+    out->set_message(message);
     copy_list(tree.get(key, resource::Dependencies), out->mutable_dependencies());
     copy_list(tree.get(key, resource::PossibleOwners), out->mutable_possible_owners());
     if (properties) {
@@ -370,17 +359,14 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
       add_unknown_parameters(tree, key + "/Parameters", type, out->mutable_properties());
     }
     const auto published = tree.get(key, resource::Published);
-    if (state == ResourceState::online || (state == ResourceState::online_pending &&
-                                           !published_value(published, published_name::update).empty())) {
+    if (const ResourceState stored = resource_state(tree, name, members);
+        stored == ResourceState::online || (stored == ResourceState::online_pending &&
+                                            !published_value(published, published_name::update).empty())) {
       copy_list(published, out->mutable_published());
       copy_list(tree.get(key, resource::PendingChanges), out->mutable_pending_changes());
-    }
-    // The monitor still controls such a resource, so the database has it as online.
-    if (const auto failure = published_value(out->published(), published_name::failed_check);
-        !failure.empty()) {
-      out->set_state(static_cast<int32_t>(ResourceState::failed));
-      out->set_state_text(std::string(to_string(ResourceState::failed)));
-      out->set_message(failure);
+    } else if (stored != ResourceState::offline && stored != ResourceState::failed &&
+               !published_value(published, published_name::unreachable).empty()) {
+      out->add_published(fmt::format("{}=1", published_name::unreachable));
     }
     out->set_maintenance(is_left_alone(tree, key));
     out->set_offline_on_purpose(!wanted_online(tree, name));

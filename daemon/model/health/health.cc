@@ -103,8 +103,13 @@ class Assessor {
                         fmt::format("Leave maintenance with: holdfast cluster maintenance --off {}:{}", kind,
                                     shell_word(name))};
     };
+    const auto awaits_update = [](const auto* resource) {
+      return !published_value(resource->published(), published_name::update).empty() && !is_online(resource);
+    };
     if (HealthProblem* stopped = own(warning::group_offline);
-        stopped != nullptr && group_.state_text() == "Pending" && !service_.in_maintenance.empty())
+        stopped != nullptr &&
+        !(service_.in_maintenance.empty() && service_.resource_in_maintenance.empty()) &&
+        std::ranges::any_of(service_.resources, awaits_update))
       return Assessment{ServiceState::maintenance, stopped};
     if (!service_.in_maintenance.empty()) return of("group", service_.in_maintenance);
     const auto has_failed = [](const auto* resource) {

@@ -3,12 +3,15 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "model/health/health.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/properties/timing.h"
 #include "model/schema/initial_database.h"
+#include "model/state/group_state.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/readiness.h"
+#include "proto/published.h"
 
 namespace holdfast::core {
 namespace {
@@ -58,6 +61,26 @@ TEST(Status, WarnsWhenFewerThanEightNodeIdsRemain) {
   EXPECT_EQ(warning_with(57), "");
   EXPECT_THAT(warning_with(58), testing::HasSubstr("7 of its 64"));
   EXPECT_THAT(warning_with(65), testing::HasSubstr("0 of its 64"));
+}
+
+TEST(Status, AUnitThatAnUpdateHasStoppedIsOfflineInMaintenance) {
+  Tree tree = cluster();
+  tree.apply(Edit()
+                 .set("resources/ip", resource::State, static_cast<uint64_t>(ResourceState::online_pending))
+                 .set("resources/ip", resource::Published,
+                      std::vector{fmt::format("{}={}", published_name::update, update_phase::restart),
+                                  fmt::format("{}=the update has finished", published_name::waiting)})
+                 .done(),
+             Sequence{3});
+  EXPECT_EQ(status_of(tree, NodeSet(3)).resources(0).state_text(), "OnlinePending");
+  tree.apply(Edit().set("groups/web", group::Maintenance, true).done(), Sequence{4});
+  api::Status status = status_of(tree, NodeSet(3));
+  EXPECT_EQ(status.resources(0).state_text(), "Offline");
+  EXPECT_EQ(status.groups(0).state_text(), "Offline");
+  status.set_phase("member");
+  const ServiceHealth service = assess_health(status).services.at(0);
+  EXPECT_EQ(service.state, ServiceState::maintenance);
+  EXPECT_THAT(service.cause, testing::HasSubstr("has finished"));
 }
 
 TEST(Status, ANodeThatWasStoppedDoesNotLeaveForEver) {
