@@ -5,6 +5,7 @@
 #include "build_config.h"
 #include "core/cluster/core.h"
 #include "core/failover/placement/policy.h"
+#include "model/health/problem_kinds.h"
 #include "model/time/local_time.h"
 
 namespace holdfast::core {
@@ -13,6 +14,8 @@ namespace {
 
 // Backups are normally made daily.
 constexpr uint64_t backup_age_max_ms = uint64_t{7} * 86'400'000;
+// The owner needs a moment to publish the starts that have waited for the leases.
+constexpr Duration start_published_within = Duration::seconds(1);
 
 void warn_of_quarantines(const Tree& tree, uint64_t wall_ms, api::Status* status) {
   for (const auto& node : all_nodes(tree))
@@ -196,6 +199,9 @@ void Core::fill_runtime(api::Status* s) const {
          fmt::format("Check them with: holdfast --node {} quorum status", s->node_name()));
   if (!quorum_.proven_at().is_never())
     q->set_beacon_age_ms(static_cast<uint64_t>(std::max<int64_t>(0, (now_ - quorum_.proven_at()).ms())));
+  if (!failover_.guard_until().is_never() && now_ < failover_.guard_until() + start_published_within)
+    *s->add_findings() =
+        make_warning(finding::lease_wait, {}, "waiting until no absent node can still run the service");
   warn_of_old_backups(tree(), wall_ms_, s);
   warn_of_quarantines(tree(), wall_ms_, s);
   if (lun_lost_at_.is_never())

@@ -1,9 +1,11 @@
 #include "core/status/resource_notices.h"
 
 #include "base/text/shell_word.h"
+#include "core/failover/placement/node_failures.h"
 #include "model/codes/codes.h"
 #include "model/codes/released_text.h"
 #include "model/health/problem_kinds.h"
+#include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
@@ -52,6 +54,21 @@ void add_readiness_notes(const Tree& tree, NodeId node, api::Status* status) {
         !group.empty() && NodeId{tree.get(group_path(group), group::Owner)} != node)
       add_note(status, {.node = name, .resource = resource},
                fmt::format("node '{}', resource '{}': ", name, resource), note);
+}
+
+void add_outage(const Tree& tree, const api::GroupStatus& group, api::Status* status) {
+  const NodeFailure outage = present_outage(tree, group.name());
+  const bool runs = group.state() == static_cast<int32_t>(GroupState::online);
+  // The group was Failed before a failover, even if that was its first failure.
+  const bool fails_over = outage.phase == OutagePhase::first_failure && !runs &&
+                          group.owner_cause() == owner_cause::resource &&
+                          group.owner() != node_name(tree, outage.node);
+  if (outage.phase != OutagePhase::down && !fails_over) return;
+  *status->add_findings() =
+      make_warning(finding::service_failing, {.group = group.name()},
+                   fmt::format("group '{}' has not run for {} s since {}", group.name(),
+                               proven_after.ms() / 1000, outage.cause),
+                   "Show the details with: holdfast why group " + shell_word(group.name()));
 }
 
 bool warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string& group,

@@ -14,6 +14,8 @@ void add_resource_notices(const api::ResourceStatus& resource, api::Status* stat
 // Adds the notes of the readiness checks of a member.
 void add_readiness_notes(const Tree& tree, NodeId node, api::Status* status);
 // For a pending group: warns if it cannot start without a repair or a command.
+// Adds the finding that keeps a group down until it has run for `proven_after`.
+void add_outage(const Tree& tree, const api::GroupStatus& group, api::Status* status);
 // Returns true if it has added a warning.
 bool warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string& group,
                            const std::vector<std::string>& resources, api::Status* status);

@@ -13,6 +13,7 @@
 #include "core/status/resource_notices.h"
 #include "core/status/witness_status.h"
 #include "model/codes/released_text.h"
+#include "model/health/problem_list.h"
 #include "model/lun/store.h"
 #include "model/properties/api_property.h"
 #include "model/properties/fields.h"
@@ -284,6 +285,7 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
         out->clear_reason_time_ms();
       }
     if (relations.contains(name)) fill_relations(tree, related, out, status);
+    add_outage(tree, *out, status);
     // Each instance has its own warnings.
     if (!out->parallel() || state == GroupState::offline)
       warn_group(tree, members, name, state, resources,
@@ -304,8 +306,8 @@ void warn_resource(const Tree& tree, const api::ResourceStatus& resource, api::S
   if (const auto notice = published_value(resource.published(), published_name::warning); !notice.empty())
     warn(status, warning::resource_notice, {.resource = name}, "resource '" + name + "': " + notice);
   if (!published_value(resource.published(), published_name::unreachable).empty())
-    warn(status, warning::resource_notice, {.resource = name},
-         fmt::format("resource '{}': the disk does not answer", name), "Check its paths with: multipath -ll");
+    warn(status, warning::resource_notice, {.resource = name}, silent_disk_text(name),
+         "Check its paths with: multipath -ll");
   if (const auto problem = published_value(resource.published(), published_name::start_problem);
       !problem.empty()) {
     const std::string owner = node_name(tree, NodeId{tree.get(group_path(resource.group()), group::Owner)});

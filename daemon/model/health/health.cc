@@ -43,6 +43,10 @@ bool serves_clients(const api::ResourceStatus* resource) {
   return is_online(resource) && is_server(resource);
 }
 
+bool is_missing(const api::ResourceStatus* resource) {
+  return !is_online(resource) && !resource->offline_on_purpose();
+}
+
 class Assessor {
  public:
   Assessor(const api::Status& status, const Service& service, ProblemList* problems)
@@ -59,6 +63,8 @@ class Assessor {
       if (auto found = (this->*rule)()) return std::move(*found);
     return protection();
   }
+
+  bool has_outage() { return own(finding::service_failing) != nullptr || blockage() != nullptr; }
 
  private:
   static HealthProblem* first_of(std::initializer_list<HealthProblem*> problems) {
@@ -128,8 +134,9 @@ class Assessor {
       return unprotected(problem, "");
     if (service_.instances.size() > 1)
       return {ServiceState::is_protected, nullptr, "runs on " + some_names(service_.instances)};
-    return unprotected(first_of({own(warning::resource_failed), absence_of_standbys()}),
-                       "fewer than two instances are known to run");
+    return unprotected(
+        first_of({own(warning::resource_failed), own(finding::service_failing), absence_of_standbys()}),
+        "fewer than two instances are known to run");
   }
 
   std::optional<Assessment> if_interrupted() {
@@ -138,31 +145,43 @@ class Assessor {
     if (group_.state_text() == "Failed")
       return down(
           first_of({own(warning::stop_failed), own(warning::resource_failed), own(warning::group_failed)}));
-    if (group_.state_text() == "Pending" || !group_.moving_to().empty()) {
-      if (own(warning::stop_failed) != nullptr) return down(blocker);
-      if (group_.state_text() == "Pending" && own(warning::group_offline) != nullptr)
-        return down(own(warning::group_offline));
+    if (own(warning::stop_failed) != nullptr && (is_changing() || group_.state_text() == "Offline"))
+      return down(blocker);
+    if (HealthProblem* cause =
+            first_of({blockage(), group_.state_text() == "Pending" ? own(warning::group_offline) : nullptr}))
+      return down(cause);
+    HealthProblem* failing = own(finding::service_failing);
+    if (failing != nullptr && (is_changing() || group_.state_text() == "Online")) return down(failing);
+    if (is_changing())
       return Assessment{ServiceState::changing, blocker, current_step(),
                         "Follow the progress with: holdfast watch"};
-    }
+    if (HealthProblem* wait = of_cluster(finding::lease_wait);
+        wait != nullptr && blocker == nullptr && waits_without_cause())
+      return failing != nullptr ? down(failing) : Assessment{ServiceState::changing, wait};
     if (group_.state_text() == "Offline")
       return down(first_of(
           {blocker, own(warning::new_resource_failed), stopped_provider(), own(warning::group_offline)}));
-    for (const auto* resource : service_.resources)
-      if (const std::string why = blockage_of(*resource); !why.empty())
-        return down(problems_.add(finding::service_blocked, why,
-                                  "Check the array and the networks with: holdfast cluster check"));
     // A mirror keeps its group online without one of its disks.
-    const auto is_missing = [](const auto* resource) {
-      return !is_online(resource) && !resource->offline_on_purpose();
-    };
     if (group_.state_text() == "Online" || std::ranges::none_of(service_.resources, is_missing))
-      return std::nullopt;
+      return failing != nullptr ? std::optional(down(failing)) : std::nullopt;
     if (HealthProblem* added = own(warning::new_resource_failed);
         added != nullptr && std::ranges::any_of(service_.resources, serves_clients))
-      return unprotected(added, "");
+      return failing != nullptr ? down(failing) : unprotected(added, "");
     return down(first_of(
         {blocker, own(warning::new_resource_failed), stopped_provider(), own(warning::group_partly_online)}));
+  }
+
+  bool is_changing() const { return group_.state_text() == "Pending" || !group_.moving_to().empty(); }
+
+  // True if the group has its owner, and neither the group nor a resource names a reason not to start.
+  bool waits_without_cause() {
+    const auto has_cause = [](const auto* resource) {
+      return is_missing(resource) && (resource->state_text() != "Offline" || !resource->message().empty());
+    };
+    return (group_.reason_time_ms() != 0 || group_.state_text() == "PartialOnline") &&
+           problems_.absence_of(group_.owner()) == nullptr &&
+           std::ranges::any_of(service_.resources, is_missing) &&
+           std::ranges::none_of(service_.resources, has_cause) && stopped_provider() == nullptr;
   }
 
   // Returns null unless a resource that should run depends on a resource that is offline on purpose.
@@ -179,19 +198,28 @@ class Assessor {
     return nullptr;
   }
 
-  std::string blockage_of(const api::ResourceStatus& resource) const {
-    if (resource.held())
-      return fmt::format("node '{}' has no lease, and has suspended its resources", status_.node_name());
-    const auto is_mirrored = [&](const api::ResourceStatus* other) {
-      return other->type() == md_mirror::type_name &&
-             std::ranges::any_of(other->dependencies(), [&](const auto& halves) {
-               return is_in(resource.name(), split(halves, '|'));
-             });
-    };
-    if (published_value(resource.published(), published_name::unreachable).empty() ||
-        std::ranges::any_of(service_.resources, is_mirrored))
-      return {};
-    return fmt::format("resource '{}': the disk does not answer", resource.name());
+  // Returns null unless a resource is suspended, or the storage does not answer. One half of a mirror suffices.
+  HealthProblem* blockage() {
+    std::set<std::string> covered;  // the halves of the mirrors that have a working half
+    for (const auto* mirror : service_.resources) {
+      if (mirror->type() != md_mirror::type_name) continue;
+      std::vector<std::string> halves;
+      for (const auto& dependency : mirror->dependencies())
+        for (const auto& half : split(dependency, '|')) halves.emplace_back(half);
+      if (std::ranges::any_of(service_.resources, [&](const auto* half) {
+            return is_in(half->name(), halves) && is_online(half) && !is_silent(*half);
+          }))
+        covered.insert(halves.begin(), halves.end());
+    }
+    for (const auto* resource : service_.resources)
+      if (resource->held())
+        return problems_.add(
+            finding::service_blocked,
+            fmt::format("node '{}' has no lease, and has suspended its resources", status_.node_name()),
+            "Check the networks and the quorum with: holdfast cluster check");
+      else if (is_silent(*resource) && !covered.contains(resource->name()))
+        return problems_.add(finding::service_blocked, silent_disk_text(resource->name()));
+    return nullptr;
   }
 
   std::string current_step() const {
@@ -287,8 +315,11 @@ std::map<std::string, Service> services_of(const api::Status& status) {
     if (resource.maintenance())
       services[service_names[resource.group()]].resource_in_maintenance = resource.name();
   }
+  std::set<std::string> failing;
+  for (const auto& found : status.findings())
+    if (found.code() == finding::service_failing) failing.insert(found.group());
   for (const auto& group : status.groups())
-    if (!group.instance_of().empty() && is_in(group.owner(), members) &&
+    if (!group.instance_of().empty() && is_in(group.owner(), members) && !failing.contains(group.name()) &&
         (group.state_text() == "Online" ||
          (group.state_text() == "PartialOnline" &&
           std::ranges::any_of(services[group.name()].resources, serves_clients))))
@@ -336,7 +367,8 @@ Health assess_health(const api::Status& status) {
   Health health;
   ProblemList problems(status);
   for (const auto& [name, service] : services_of(status)) {
-    auto [state, problem, cause, next] = Assessor(status, service, &problems).assess();
+    Assessor assessor(status, service, &problems);
+    auto [state, problem, cause, next] = assessor.assess();
     // The checks of a standby take seconds, and need no attention.
     const Severity severity =
         problem != nullptr && problem->code == finding::being_checked ? Severity::ok : severity_of(state);
@@ -351,7 +383,8 @@ Health assess_health(const api::Status& status) {
         state == ServiceState::down ? nullptr : problems.of_group(warning::resource_failed, name);
     if (failure != nullptr || problem != nullptr)
       problems.explain_group(name, failure != nullptr ? failure : problem);
-    health.services.push_back({name, state, service.group->owner(), std::move(cause), std::move(next)});
+    health.services.push_back({name, state, service.group->owner(), std::move(cause), std::move(next),
+                               state == ServiceState::down && assessor.has_outage()});
     health.severity = std::min(health.severity, severity);
   }
   std::ranges::stable_sort(health.services, {}, &ServiceHealth::state);

@@ -34,6 +34,8 @@ struct ServiceHealth {
   std::string owner;
   std::string cause;
   std::string next;  // an imperative; empty if nothing needs to be done
+  bool has_outage =
+      false;  // The service is down after failures, or is blocked. It does not just wait to start.
 };
 
 struct HealthProblem {

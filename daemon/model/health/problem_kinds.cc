@@ -108,6 +108,9 @@ constexpr auto finding_kinds = std::to_array<ProblemKind>({
     {finding::fencing_test_failed, Severity::warning, "The last fencing test failed."},
     {finding::fencing_untested, Severity::note,
      "The cluster has disks, but no recorded fencing test of all nodes."},
+    {finding::lease_wait, Severity::note,
+     "A service starts when the leases of the absent nodes have expired.",
+     "Follow the progress with: holdfast watch"},
     {finding::network_down, Severity::warning, "A network carries no heartbeats from a member.",
      "Check its cables and switches, then run: holdfast cluster check"},
     {finding::no_alert_recipient, Severity::note, "No recipient gets alerts."},
@@ -117,6 +120,7 @@ constexpr auto finding_kinds = std::to_array<ProblemKind>({
     {finding::resource_note, Severity::note,
      "A service runs a replaced program, a standby has another minor version, or a check cannot run.", ""},
     {finding::service_blocked, Severity::critical, "A resource is suspended, or its disk does not answer."},
+    {finding::service_failing, Severity::warning, "A service has been down, and has not run for 10 s since."},
 });
 
 std::string kinds_table(std::span<const ProblemKind> kinds) {
@@ -151,7 +155,8 @@ std::string warnings_markdown() {
          "have their own levels.\n\n" +
          kinds_table(warning_kinds) +
          "\n## Findings\n"
-         "These codes appear only in `health.problems`, and cause no alert.\n\n" +
+         "These codes appear only in `health.problems`, and cause an alert only if they keep a service "
+         "down.\n\n" +
          kinds_table(finding_kinds);
 }
 

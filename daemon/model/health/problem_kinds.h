@@ -7,7 +7,7 @@
 
 namespace holdfast::core {
 
-// A finding is shown like a warning, but causes no alert.
+// A finding is shown like a warning, but causes an alert only if it keeps a service down.
 namespace finding {
 inline constexpr const char* alert_test_failed = "alert-test-failed";
 inline constexpr const char* alert_untested = "alert-untested";
@@ -15,12 +15,14 @@ inline constexpr const char* being_checked = "being-checked";
 inline constexpr const char* failover_untested = "failover-untested";
 inline constexpr const char* fencing_test_failed = "fencing-test-failed";
 inline constexpr const char* fencing_untested = "fencing-untested";
+inline constexpr const char* lease_wait = "lease-wait";
 inline constexpr const char* network_down = "network-down";
 inline constexpr const char* no_alert_recipient = "no-alert-recipient";
 inline constexpr const char* no_standby = "no-standby";
 inline constexpr const char* not_member = "not-member";
 inline constexpr const char* resource_note = "resource-note";
 inline constexpr const char* service_blocked = "service-blocked";
+inline constexpr const char* service_failing = "service-failing";
 }  // namespace finding
 
 enum class Severity : uint8_t { critical, warning, note, ok };

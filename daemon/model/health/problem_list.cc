@@ -5,6 +5,7 @@
 
 #include "base/strings.h"
 #include "model/codes/released_text.h"
+#include "proto/published.h"
 
 namespace holdfast::core {
 namespace {
@@ -25,6 +26,14 @@ std::string resource_of(const api::ReadinessProblem& problem) {
   constexpr std::string_view prefix = "resource '";
   if (!problem.resource().empty() || !problem.why().starts_with(prefix)) return problem.resource();
   return problem.why().substr(prefix.size(), problem.why().find("': ") - prefix.size());
+}
+
+bool is_silent(const api::ResourceStatus& disk) {
+  return !published_value(disk.published(), published_name::unreachable).empty();
+}
+
+std::string silent_disk_text(const std::string& disk) {
+  return fmt::format("resource '{}': the disk does not answer", disk);
 }
 
 std::string some_names(const std::vector<std::string>& names) {
@@ -172,7 +181,8 @@ void ProblemList::link_effects(const api::Status& status) {
 
 void ProblemList::explain_group(const std::string& group, HealthProblem* cause) {
   using namespace warning;
-  for (const char* code : {group_failed, group_offline, group_partly_online, resource_failed})
+  for (const char* code :
+       {group_failed, group_offline, group_partly_online, resource_failed, finding::service_failing})
     for (auto [effect, end] = by_group_.equal_range({code, group}); effect != end; ++effect)
       cause_of_.try_emplace(effect->second, cause);
 }
@@ -183,7 +193,7 @@ std::vector<HealthProblem> ProblemList::grouped() {
     if (const auto cause = cause_of_.find(&problem);
         cause != cause_of_.end() && cause->second != &problem && problem.services.empty())
       cause->second->details.push_back(problem.text);
-    else
+    else if (problem.code != finding::lease_wait || !problem.services.empty())
       shown.push_back(&problem);
   std::ranges::stable_sort(shown, {}, [](const HealthProblem* problem) {
     // An offline group often only waits for a failed group.

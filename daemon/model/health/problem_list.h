@@ -16,6 +16,8 @@ bool is_seen_from_member(const api::Status& status);
 // the text if the problem does not affect the placement, such as a missing directory that a checkpoint may
 // restore.
 std::string resource_of(const api::ReadinessProblem& problem);
+bool is_silent(const api::ResourceStatus& disk);
+std::string silent_disk_text(const std::string& disk);
 // Returns "a", "a and b" or "a, b, c and 2 more".
 std::string some_names(const std::vector<std::string>& names);
 

@@ -6,6 +6,7 @@
 #include "base/text/shell_word.h"
 #include "holdfast/named.h"
 #include "model/codes/released_text.h"
+#include "model/health/health.h"
 
 namespace holdfast::alerts {
 namespace {
@@ -25,10 +26,10 @@ void add_problem(const Problem& problem, Problems* problems) {
 }
 
 Problem group_problem(Onset onset, const api::Status& status, const api::GroupStatus& group,
-                      const char* state) {
+                      const char* state, const std::string& cause) {
   return make_problem(onset, Level::error, "group", group.name(),
                       fmt::format("group {} of {} {}", group.name(), status.cluster_name(), state),
-                      fmt::format("{}\nholdfast why group {}\n", group.reason(), shell_word(group.name())));
+                      fmt::format("{}\nholdfast why group {}\n", cause, shell_word(group.name())));
 }
 
 // The text may change while the warning lasts. It identifies only the warnings of releases without codes.
@@ -76,6 +77,9 @@ Problems problems_of(const api::Status& status) {
     failed_groups.insert(group.name());
     their_resources.insert(group.resources().begin(), group.resources().end());
   }
+  std::map<std::string, core::ServiceHealth> down;
+  for (const auto& service : core::assess_health(status).services)
+    if (service.state == core::ServiceState::down) down[service.name] = service;
   for (const auto& warning : core::warnings_of(status)) {
     if (warning.code() == core::warning::node_down)
       add_problem(make_problem(Onset::after_failover, Level::warning, "node", warning.node(),
@@ -84,20 +88,33 @@ Problems problems_of(const api::Status& status) {
                   &problems);
     else if (warning.code() == core::warning::group_offline)
       offline_groups.insert(warning.group());
-    else if (!is_expected(warning) && !repeats_failure(warning, failed_groups, their_resources))
+    else if (!is_expected(warning) && !repeats_failure(warning, failed_groups, their_resources) &&
+             !(warning.code() == core::warning::group_partly_online && down.contains(warning.group())))
       add_problem(warning_problem(status, warning), &problems);
   }
   for (const auto& group : status.groups()) {
     // In maintenance, a restart by hand looks like a short failure.
     const Onset of_failure =
         group.maintenance() || status.maintenance() ? Onset::after_delay : Onset::at_once;
+    const auto service = down.find(group.name());
+    const bool is_down = service != down.end();
+    const auto add = [&](Onset onset, const char* state) {
+      // The reason of a Failed group also says why no failover follows.
+      const bool has_cause = is_down && group.state_text() != "Failed";
+      add_problem(
+          group_problem(onset, status, group, state, has_cause ? service->second.cause : group.reason()),
+          &problems);
+    };
     if (failed_groups.contains(group.name()))
-      add_problem(group_problem(of_failure, status, group, "failed"), &problems);
+      add(of_failure, "failed");
+    else if (is_down && service->second.has_outage)
+      add(of_failure, "is down");
     else if (offline_groups.contains(group.name()))
-      add_problem(group_problem(Onset::after_delay, status, group, "should be online, but is offline"),
-                  &problems);
+      add(Onset::after_delay, "should be online, but is offline");
+    else if (is_down && !group.parallel())
+      add(Onset::after_delay, "is down");
     else if (group.state_text() == "Pending" || group.state_text() == "Unknown")
-      add_problem(group_problem(Onset::never, status, group, "is pending"), &problems);
+      add(Onset::never, "is pending");
   }
   return problems;
 }

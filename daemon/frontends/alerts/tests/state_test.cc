@@ -4,6 +4,7 @@
 #include "frontends/alerts/state/observer.h"
 #include "frontends/alerts/state/reports.h"
 #include "model/codes/codes.h"
+#include "model/health/problem_kinds.h"
 
 namespace holdfast::alerts {
 namespace {
@@ -108,6 +109,30 @@ TEST_F(StoryTest, AGroupRunsWithoutAResourceThatIsOfflineOnPurpose) {
   EXPECT_THAT(look(1), IsEmpty());
   resource->set_offline_on_purpose(true);
   EXPECT_THAT(look(2).at(0).subject, HasSubstr("its 2 groups run elsewhere"));
+}
+
+TEST_F(StoryTest, ACrashLoopIsOneErrorUntilTheServiceWorks) {
+  status.set_phase("member");
+  *status.add_findings() = core::make_warning(core::finding::service_failing, {.group = "db"}, "it crashes");
+  const auto alerts = look(1);
+  ASSERT_THAT(alerts, SizeIs(1));
+  EXPECT_EQ(alerts[0].level, Level::error);
+  EXPECT_THAT(alerts[0].text, HasSubstr("it crashes"));
+  int64_t second = 1;
+  for (const char* text : {"Pending", "Failed", "Pending", "Online"}) {
+    set_state(0, text);
+    EXPECT_THAT(look(++second), IsEmpty()) << text;
+  }
+  status.clear_findings();
+  EXPECT_TRUE(look(20).at(0).over);
+}
+
+TEST_F(StoryTest, ASilentDiskIsAnErrorAtOnce) {
+  status.set_phase("member");
+  auto* disk = status.add_resources();
+  disk->set_group("db");
+  disk->add_published("Unreachable=1");
+  EXPECT_EQ(look(1).at(0).level, Level::error);
 }
 
 TEST_F(StoryTest, ReportsDownGroupsAfterAMinute) {

@@ -109,8 +109,9 @@ std::string WatchView::step_of(const api::GroupStatus& group, Instant now) const
 WatchLine WatchView::group_line(const api::GroupStatus& group, size_t width, Instant now) const {
   const auto service = std::ranges::find(health_.services, group.name(), &core::ServiceHealth::name);
   const bool is_instance = service == health_.services.end();
-  const std::string what = group.state_text() == "Pending" ? step_of(group, now)
-                           : is_instance                   ? group.reason()
+  const bool is_down = !is_instance && service->state == core::ServiceState::down;
+  const std::string what = group.state_text() == "Pending" && !is_down ? step_of(group, now)
+                           : is_instance                               ? group.reason()
                                          : with_reason(words_of(service->state), service->cause);
   return {cut(column(group.name(), name_width) + column(group.state_text(), state_width) +
                   column(group.owner().empty() ? "-" : group.owner(), 10) + in_one_line(what),

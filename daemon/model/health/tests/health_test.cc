@@ -34,6 +34,14 @@ class HealthTest : public testing::Test {
     status_.mutable_groups(0)->set_state_text(state);
     status_.mutable_resources(0)->set_state_text(state);
   }
+  api::ResourceStatus* add_resource(const char* name, const char* type, const char* group = "db") {
+    auto* resource = status_.add_resources();
+    resource->set_name(name);
+    resource->set_type(type);
+    resource->set_group(group);
+    resource->set_state_text("Online");
+    return resource;
+  }
   ServiceState db() const {
     const Health health = assess_health(status_);
     return std::ranges::find(health.services, "db", &ServiceHealth::name)->state;
@@ -94,6 +102,39 @@ TEST_F(HealthTest, AFailureComesFirstAndOnce) {
   ASSERT_EQ(health.problems.size(), 2U);
   EXPECT_EQ(health.problems[0].text, "no such file");
   EXPECT_EQ(health.severity, Severity::critical);
+}
+
+TEST_F(HealthTest, AFailingServiceIsDownInEveryState) {
+  *status_.add_findings() = make_warning(finding::service_failing, {.group = "db"}, "it crashes");
+  for (const char* state : {"Online", "Pending", "Failed", "Offline", "PartialOnline"}) {
+    set_db(state);
+    EXPECT_EQ(db(), ServiceState::down) << state;
+    EXPECT_EQ(assess_health(status_).problems.size(), 1U) << state;
+  }
+}
+
+TEST_F(HealthTest, ASilentDiskKeepsAServiceDownUnlessItsMirrorHasAnotherHalf) {
+  set_db("Pending");
+  add_resource("a", "physical-disk")->add_published("Unreachable=1");
+  EXPECT_EQ(db(), ServiceState::down);
+  add_resource("mirror", "md-mirror")->add_dependencies("a|b");
+  auto* other = add_resource("b", "physical-disk");
+  EXPECT_EQ(db(), ServiceState::changing);
+  other->add_published("Unreachable=1");
+  EXPECT_EQ(db(), ServiceState::down);
+}
+
+TEST_F(HealthTest, TheWaitForTheLeasesIsACauseOnlyWhileAServiceWaits) {
+  *status_.add_findings() = make_warning(finding::lease_wait, {}, "waiting for the leases");
+  EXPECT_TRUE(assess_health(status_).problems.empty());
+  status_.mutable_groups(0)->set_state_text("PartialOnline");
+  warn(&status_, warning::group_partly_online, {.group = "db"}, "only partly online");
+  auto* address = add_resource("ip", "ip-address");
+  address->set_state_text("Offline");
+  EXPECT_EQ(db(), ServiceState::changing);
+  EXPECT_EQ(assess_health(status_).problems.at(0).text, "waiting for the leases");
+  address->set_message("Cannot start: the node is vetoed");
+  EXPECT_EQ(db(), ServiceState::down);
 }
 
 TEST_F(HealthTest, MaintenanceDoesNotHideAFailure) {
