@@ -6,6 +6,7 @@
 
 #include "base/strings.h"
 #include "base/text/shell_word.h"
+#include "base/witness_name.h"
 #include "model/codes/codes.h"
 #include "model/health/problem_list.h"
 #include "model/properties/fields.h"
@@ -268,11 +269,27 @@ class Assessor {
 
   bool has_standby_fields() const { return !group_.standby().empty() || !group_.standby_problem().empty(); }
 
-  // Returns null if a second node is up.
+  // Returns the absence of a node that leaves the service without another possible owner, or that makes the
+  // quorum depend on the witness of the owner. Returns null if there is none.
   HealthProblem* absence_of_standbys() const {
-    if (of_cluster(warning::single_node) == nullptr) return nullptr;
+    const auto may_own = [&](const api::NodeStatus& node) {
+      return node.name() != group_.owner() &&
+             std::ranges::all_of(service_.resources, [&](const auto* resource) {
+               return resource->possible_owners().empty() || is_in(node.name(), resource->possible_owners());
+             });
+    };
+    const auto has_witness = [&](const std::string& node) {
+      return std::ranges::any_of(status_.quorum().witnesses(), [&](const auto& witness) {
+        return !node.empty() && node_of_witness(witness.device()) == node;
+      });
+    };
+    const bool is_alone = of_cluster(warning::single_node) != nullptr;
+    const bool has_candidate = std::ranges::any_of(
+        status_.nodes(), [&](const auto& node) { return is_member(node) && may_own(node); });
+    const bool needs_owner = status_.quorum().spare_witnesses() == 0 && has_witness(group_.owner());
     for (const auto& node : status_.nodes())
-      if (HealthProblem* absence = problems_.absence_of(node.name())) return absence;
+      if (is_alone || (!has_candidate && may_own(node)) || (needs_owner && has_witness(node.name())))
+        if (HealthProblem* absence = problems_.absence_of(node.name())) return absence;
     return nullptr;
   }
 

@@ -1,16 +1,22 @@
 #include "model/health/problem_list.h"
 
-#include <set>
+#include <array>
 #include <span>
 
 #include "base/strings.h"
 #include "model/codes/released_text.h"
+#include "model/properties/fields.h"
+#include "model/state/connectivity.h"
 #include "proto/published.h"
 
 namespace holdfast::core {
 namespace {
 
 constexpr size_t names_max = 3, problems_per_code_max = 3;
+// The most specific cause comes first.
+constexpr std::array absence_codes{warning::fence_failed, warning::fence_pending,  warning::replica_diverged,
+                                   warning::node_fenced,  warning::node_down,      warning::node_stopped,
+                                   warning::node_away,    warning::node_not_joined};
 
 }  // namespace
 
@@ -67,6 +73,8 @@ ProblemList::ProblemList(const api::Status& status) {
   if (!status.warning_details().empty()) add_readiness_problems(status);
   add_networks(status);
   link_effects(status);
+  merge_storage_problems(status);
+  merge_network_problems(status);
 }
 
 HealthProblem* ProblemList::find(const Index& index, const char* code, const std::string& name) {
@@ -75,9 +83,7 @@ HealthProblem* ProblemList::find(const Index& index, const char* code, const std
 }
 
 HealthProblem* ProblemList::absence_of(const std::string& node) const {
-  using namespace warning;
-  for (const char* code : {fence_failed, fence_pending, replica_diverged, node_fenced, node_down,
-                           node_stopped, node_away, node_not_joined})
+  for (const char* code : absence_codes)
     if (HealthProblem* problem = of_node(code, node)) return problem;
   return nullptr;
 }
@@ -108,6 +114,7 @@ void ProblemList::add(const api::Warning& warning) {
 void ProblemList::add_readiness_problems(const api::Status& status) {
   struct Affected {
     std::set<std::string> nodes, services;
+    std::vector<Unready> unready;
     bool is_certain = false;
   };
   std::map<std::string, Affected> faults;
@@ -124,7 +131,9 @@ void ProblemList::add_readiness_problems(const api::Status& status) {
       Affected& affected = faults[problem.why()];
       affected.nodes.insert(node.name());
       affected.is_certain = !problem.resource().empty();
-      if (is_standby) affected.services.insert(service_of_group_[found->second->group()]);
+      if (!is_standby) continue;
+      affected.services.insert(service_of_group_[found->second->group()]);
+      affected.unready.push_back({node.name(), found->second, nullptr});
     }
   const auto quoted = [](const std::set<std::string>& names) {
     std::vector<std::string> out;
@@ -141,6 +150,7 @@ void ProblemList::add_readiness_problems(const api::Status& status) {
             hint);
     for (const auto& service : affected.services)
       by_group_.insert({{warning::node_not_ready, service}, problem});
+    for (const auto& one : affected.unready) unready_.push_back({one.node, one.resource, problem});
   }
 }
 
@@ -151,9 +161,11 @@ void ProblemList::add_networks(const api::Status& status) {
     for (const auto& node : status.nodes())
       if (is_member(node) && node.id() != status.node_id() && !is_in(node.id(), network.reachable_nodes()))
         silent.push_back(node.name());
-    add(finding::network_down,
-        fmt::format("network {} is {}: {} {}", network.name(), network.state(), status.node_name(),
-                    silent.empty() ? "has no link" : "gets no heartbeats from " + some_names(silent)));
+    by_node_.insert(
+        {{finding::network_down, ""},
+         add(finding::network_down,
+             fmt::format("network {} is {}: {} {}", network.name(), network.state(), status.node_name(),
+                         silent.empty() ? "has no link" : "gets no heartbeats from " + some_names(silent)))});
   }
 }
 
@@ -161,8 +173,8 @@ void ProblemList::link_effects(const api::Status& status) {
   using namespace warning;
   for (const auto& node : status.nodes())
     if (HealthProblem* absence = absence_of(node.name()))
-      for (const auto* effect :
-           {of_node(node_down, node.name()), of_node(node_stopped, node.name()), of_node(single_node, "")})
+      for (const auto* effect : {of_node(node_down, node.name()), of_node(node_stopped, node.name()),
+                                 of_node(node_quarantined, node.name()), of_node(single_node, "")})
         cause_of_.try_emplace(effect, absence);
   // A warning about several groups names none of them in its field.
   for (auto [entry, end] = by_group_.equal_range({connectivity_lost, ""});
@@ -179,8 +191,84 @@ void ProblemList::link_effects(const api::Status& status) {
         cause_of_.try_emplace(&problem, quorum);
 }
 
+void ProblemList::merge(const HealthProblem* effect, HealthProblem* cause) {
+  if (effect != nullptr && effect != cause && cause_of_.try_emplace(effect, cause).second)
+    merged_.insert(effect);
+}
+
+// Disks that fall silent together, or together with the quorum, are most likely one array or one cable.
+void ProblemList::merge_storage_problems(const api::Status& status) {
+  using namespace warning;
+  HealthProblem* const quorum = of_node(quorum_degraded, "");
+  HealthProblem* array = quorum;
+  std::vector<std::string> further;
+  for (const auto& disk : status.resources()) {
+    if (!is_silent(disk)) continue;
+    HealthProblem* problem = add(resource_notice, silent_disk_text(disk.name()));
+    if (array == nullptr) array = problem;
+    if (array != problem) further.push_back("'" + disk.name() + "'");
+    merge(problem, array);
+  }
+  if (!further.empty())
+    array->text += further.size() == 1
+                       ? fmt::format(". The disk {} does not answer either", further.front())
+                       : fmt::format(". The disks {} do not answer either", some_names(further));
+  std::map<std::string, HealthProblem*> cables;  // by node
+  for (const auto& node : status.nodes()) {
+    HealthProblem* cause = quorum != nullptr ? quorum : of_node(quorum_unreachable, node.name());
+    if (cause != nullptr) merge(of_node(quorum_paths_failed, node.name()), cause);
+    cables[node.name()] = cause;
+    if (cause == nullptr) cause = array;
+    for (auto [login, end] = by_node_.equal_range({login_failed, node.name()});
+         cause != nullptr && login != end; ++login)
+      merge(login->second, cause);
+  }
+  for (const auto& [node, disk, problem] : unready_) {
+    if (disk->type() != physical_disk::type_name) continue;
+    if (HealthProblem* cause = is_silent(*disk) ? array : cables[node]) merge(problem, cause);
+  }
+}
+
+// A node without a link cannot start its virtual IPs, sends no heartbeats there, and fails its probes.
+void ProblemList::merge_network_problems(const api::Status& status) {
+  HealthProblem* const network =
+      by_node_.count({finding::network_down, ""}) == 1 ? of_node(finding::network_down, "") : nullptr;
+  HealthProblem* link = nullptr;
+  std::set<std::string> unlinked, with_other_faults;
+  for (const auto& node : status.nodes())
+    for (const auto& check : node.connectivity_problems())
+      if (check.severity() == severity::no_link)
+        unlinked.insert(node.name());
+      else if (check.severity() == severity::no_answer)
+        with_other_faults.insert({node.name(), ""});
+  for (const auto& [node, address, problem] : unready_)
+    if (address->type() == ip_address::type_name && unlinked.contains(node) && link == nullptr)
+      link = problem;
+  if (link != nullptr) merge(network, link);
+  if (network == nullptr) return;
+  for (const auto& [key, problem] : by_node_)
+    if (key.first == warning::connectivity_lost && !with_other_faults.contains(key.second))
+      merge(problem, network);
+}
+
+// Returns the problem itself unless it is a detail of another.
+HealthProblem* ProblemList::shown_cause_of(HealthProblem* problem) const {
+  std::set<const HealthProblem*> seen;
+  for (HealthProblem* shown = problem; seen.insert(shown).second;) {
+    const auto cause = cause_of_.find(shown);
+    if (cause == cause_of_.end() || cause->second == shown ||
+        (!shown->services.empty() && !merged_.contains(shown)))
+      return shown;
+    shown = cause->second;
+  }
+  return problem;
+}
+
 void ProblemList::explain_group(const std::string& group, HealthProblem* cause) {
   using namespace warning;
+  if (is_in(cause->code, absence_codes))
+    for (auto [effect, end] = by_group_.equal_range({finding::no_standby, group}); effect != end; ++effect)
+      cause_of_.try_emplace(effect->second, cause);
   for (const char* code :
        {group_failed, group_offline, group_partly_online, resource_failed, finding::service_failing})
     for (auto [effect, end] = by_group_.equal_range({code, group}); effect != end; ++effect)
@@ -189,12 +277,19 @@ void ProblemList::explain_group(const std::string& group, HealthProblem* cause) 
 
 std::vector<HealthProblem> ProblemList::grouped() {
   std::vector<HealthProblem*> shown;
+  std::vector<std::pair<const HealthProblem*, HealthProblem*>> details;
   for (HealthProblem& problem : problems_)
-    if (const auto cause = cause_of_.find(&problem);
-        cause != cause_of_.end() && cause->second != &problem && problem.services.empty())
-      cause->second->details.push_back(problem.text);
+    if (HealthProblem* cause = shown_cause_of(&problem); cause != &problem)
+      details.emplace_back(&problem, cause);
     else if (problem.code != finding::lease_wait || !problem.services.empty())
       shown.push_back(&problem);
+  for (const auto& [detail, cause] : details) {
+    cause->details.push_back(detail->text);
+    if (detail->services.empty()) continue;
+    cause->severity = std::min(cause->severity, detail->severity);
+    cause->services.insert(cause->services.end(), detail->services.begin(), detail->services.end());
+  }
+  for (HealthProblem* problem : shown) std::ranges::sort(problem->services);
   std::ranges::stable_sort(shown, {}, [](const HealthProblem* problem) {
     // An offline group often only waits for a failed group.
     return std::tuple(problem->severity, problem->services.empty(), problem->code == warning::group_offline);

@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -50,11 +51,23 @@ class ProblemList {
   void add_readiness_problems(const api::Status& status);
   void add_networks(const api::Status& status);
   void link_effects(const api::Status& status);
+  void merge_storage_problems(const api::Status& status);
+  void merge_network_problems(const api::Status& status);
+  void merge(const HealthProblem* effect, HealthProblem* cause);
+  HealthProblem* shown_cause_of(HealthProblem* problem) const;
+
+  struct Unready {
+    std::string node;
+    const api::ResourceStatus* resource;
+    HealthProblem* problem;
+  };
 
   std::deque<HealthProblem> problems_;
   std::map<std::string, HealthProblem*> by_text_;
   Index by_group_, by_node_;
   std::map<const HealthProblem*, HealthProblem*> cause_of_;
+  std::set<const HealthProblem*> merged_;  // These are details of their cause, even if they have services.
+  std::vector<Unready> unready_;
   std::map<std::string, std::string> service_of_group_;
   std::map<std::string, const api::ResourceStatus*> resources_;
 };

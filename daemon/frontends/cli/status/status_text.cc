@@ -1,5 +1,6 @@
 #include "frontends/cli/status/status_text.h"
 
+#include <algorithm>
 #include <ostream>
 
 #include "base/strings.h"
@@ -26,7 +27,7 @@ void print_problems(std::ostream& out, const core::Health& health, bool verbose)
     out << fmt::format("Show all {} problems with: holdfast status --verbose\n", count);
 }
 
-void print_quorum_summary(std::ostream& out, const api::Status& status) {
+void print_quorum_summary(std::ostream& out, const api::Status& status, const core::Health& health) {
   const auto& quorum = status.quorum();
   const std::string place =
       quorum.witnesses_size() > 1 ? fmt::format("{} witnesses", quorum.witnesses_size()) : quorum.device();
@@ -34,7 +35,11 @@ void print_quorum_summary(std::ostream& out, const api::Status& status) {
   out << in_one_line(with_reason(fmt::format("Quorum on {}{}", place, works ? "" : ", " + quorum.state()),
                                  quorum.reason()))
       << "\n";
-  if (!quorum.survives().empty()) out << "Survives " << in_one_line(quorum.survives()) << "\n";
+  // Under a service that is down, this line would read like a promise.
+  const bool is_one_down =
+      std::ranges::count(health.services, core::ServiceState::down, &core::ServiceHealth::state) != 0;
+  if (!quorum.survives().empty() && !is_one_down)
+    out << "The quorum survives " << in_one_line(quorum.survives()) << "\n";
 }
 
 }  // namespace
@@ -64,7 +69,7 @@ void print_status(std::ostream& out, const api::Status& status, bool verbose) {
     ops::print_nodes(out << "\n", status);
     out << "\n";
   }
-  print_quorum_summary(out, status);
+  print_quorum_summary(out, status, health);
   if (is_member && verbose)
     out << in_one_line(with_reason("Phase " + status.phase(), status.phase_reason())) << "\n";
   for (const auto& note : health.problems)

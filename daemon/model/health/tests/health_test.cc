@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "model/codes/codes.h"
+#include "model/state/connectivity.h"
 
 namespace holdfast::core {
 namespace {
@@ -91,6 +92,50 @@ TEST_F(HealthTest, ADeadStandbyIsOneProblem) {
   EXPECT_EQ(health.services[0].state, ServiceState::not_protected);
   EXPECT_EQ(health.services[0].cause, "n2 is down");
   EXPECT_EQ(health.services[0].next, "Start it");
+}
+
+TEST_F(HealthTest, ADeadNodeWithAWitnessIsOneProblem) {
+  status_.add_nodes()->set_state_text("Up");
+  for (const char* device : {"node:n1", "node:n2", "node:n3"})
+    status_.mutable_quorum()->add_witnesses()->set_device(device);
+  status_.mutable_groups(0)->clear_standby();
+  status_.mutable_groups(0)->set_standby_problem("no majority");
+  warn(&status_, warning::node_down, {.node = "n2"}, "n2 is down");
+  *status_.add_findings() = make_warning(finding::no_standby, {.group = "db"}, "no majority");
+  const Health health = assess_health(status_);
+  ASSERT_EQ(health.problems.size(), 1U);
+  EXPECT_EQ(health.services[0].cause, "n2 is down");
+}
+
+TEST_F(HealthTest, ADeadArrayIsOneProblem) {
+  add_resource("a", "physical-disk")->add_published("Unreachable=1");
+  add_resource("b", "physical-disk", "web")->add_published("Unreachable=1");
+  warn(&status_, warning::login_failed, {.node = "n2"}, "no login");
+  auto* unready = status_.mutable_nodes(1)->add_readiness_problems();
+  unready->set_resource("a");
+  unready->set_why("no such disk");
+  EXPECT_EQ(assess_health(status_).problems.size(), 1U);
+  warn(&status_, warning::quorum_degraded, {}, "no quorum");
+  const Health health = assess_health(status_);
+  ASSERT_EQ(health.problems.size(), 1U);
+  EXPECT_EQ(health.problems[0].text, "no quorum. The disks 'a' and 'b' do not answer either");
+  EXPECT_EQ(health.problems[0].services.size(), 2U);
+  EXPECT_EQ(health.services[1].cause, "resource 'b': the disk does not answer");
+}
+
+TEST_F(HealthTest, APulledCableIsOneProblem) {
+  add_resource("ip", "ip-address");
+  status_.add_networks()->set_state("down");
+  warn(&status_, warning::connectivity_lost, {.node = "n1"}, "no heartbeats");
+  status_.mutable_nodes(1)->add_connectivity_problems()->set_severity(severity::no_link);
+  auto* unready = status_.mutable_nodes(1)->add_readiness_problems();
+  unready->set_resource("ip");
+  unready->set_why("no carrier");
+  const Health health = assess_health(status_);
+  ASSERT_EQ(health.problems.size(), 1U);
+  EXPECT_TRUE(health.problems[0].text.ends_with("no carrier"));
+  status_.mutable_nodes(0)->add_connectivity_problems()->set_severity(severity::health_program);
+  EXPECT_EQ(assess_health(status_).problems.size(), 2U);
 }
 
 TEST_F(HealthTest, AFailureComesFirstAndOnce) {
