@@ -44,8 +44,12 @@ Core::Core(CoreConfig config)
       connectivity_(*this, membership_, config_.networks),
       fencing_(*this, config_.has_watchdog, promise_callbacks(),
                [this](FenceOrder order) { out_.fence.push_back(std::move(order)); }),
-      live_reports_(config_.self, membership_, updates_, failover_,
-                    [this](NodeSet to, wire::Peer& message) { send_peers(to, message); }),
+      live_reports_(
+          config_.self, membership_, updates_, failover_,
+          [this](NodeSet to, wire::Peer& message) { send_peers(to, message); },
+          [this](const std::string& disk, const char* value) {
+            event(disk_event::kind, disk, "", value, "");
+          }),
       space_reports_(config_.self, membership_, failover_,
                      [this](NodeSet to, wire::Peer& message) { send_peers(to, message); }),
       api_handler_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); },

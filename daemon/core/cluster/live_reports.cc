@@ -30,11 +30,33 @@ void LiveReports::on_time(bool takes_part, Instant now) {
   next_report_ = now + live_report_interval;
   wire::Peer message;
   *message.mutable_live_report() = own_report();
+  follow_disks(self_, message.live_report());
   send_(membership_.view().set() - NodeSet::of(self_), message);
 }
 
 void LiveReports::on_report(NodeId from, Incarnation incarnation, wire::LiveReport report, Instant now) {
+  follow_disks(from, report);
   received_[from] = {incarnation, now, std::make_shared<const wire::LiveReport>(std::move(report))};
+}
+
+// A report omits the resources whose state is in the database.
+void LiveReports::follow_disks(NodeId node, const wire::LiveReport& report) {
+  auto before = std::exchange(silent_disks_[node], {});
+  const auto follow = [&](const std::string& disk, const char* value, bool was_silent) {
+    const bool is_silent = std::string_view(value) == disk_event::silent;
+    if (is_silent) silent_disks_[node].insert(disk);
+    if (is_silent != was_silent && *value != 0) disk_event_(disk, value);
+  };
+  for (const auto& resource : report.resources())
+    follow(resource.name(),
+           disk_event::value_of(static_cast<ResourceState>(resource.state()), resource.published()),
+           before.erase(resource.name()) != 0);
+  const Tree& tree = updates_.tree();
+  for (const auto& disk : before)
+    follow(
+        disk,
+        disk_event::value_of(resource_state(tree, disk), tree.get(resource_path(disk), resource::Published)),
+        true);
 }
 
 LiveView LiveReports::view(Instant now) const {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text/utf8.h"
+#include "core/status/live_view.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
 #include "model/schema/objects.h"
@@ -76,12 +77,21 @@ std::vector<ChangeNotice> ReadModel::apply(const Output::ReplicaWrite& write) {
   auto notices = unshared(tree_).apply(write.update->transaction(), Sequence{write.update->sequence()});
   if (write.news) {
     tell_changes(notices, write);
+    publish_group_and_disk_events(notices, write);
     publish_remote_states(notices, write);
   }
   return notices;
 }
 
+// Both the live reports and the database tell that a disk is silent.
+bool ReadModel::is_repeated(const api::Event& event) {
+  if (event.kind() != disk_event::kind) return false;
+  return event.new_value() == disk_event::silent ? !silent_disks_.insert(event.object()).second
+                                                 : silent_disks_.erase(event.object()) == 0;
+}
+
 void ReadModel::publish(api::Event event) {
+  if (is_repeated(event)) return;
   event.set_number(next_++);
   if (event.node().empty()) event.set_node(node_);
   event.set_old_value(shortened(std::move(*event.mutable_old_value())));
@@ -153,6 +163,41 @@ void ReadModel::tell_changes(const std::vector<ChangeNotice>& notices, const Out
       }
       ports_.tell(client, response);
     }
+  }
+}
+
+// The scheduler reports its decisions only on its own node.
+void ReadModel::publish_group_and_disk_events(const std::vector<ChangeNotice>& notices,
+                                              const Output::ReplicaWrite& write) {
+  const std::string origin = node_name(*tree_, NodeId{write.update->origin()});
+  for (const auto& n : notices) {
+    const bool is_of_group = (n.name == group::Owner || n.name == group::FailedResourcesOf) &&
+                             origin != node_ && n.new_value.number() != 0 && parent_path(n.key) == "groups";
+    const bool is_of_resource = n.name == resource::Published && parent_path(n.key) == "resources";
+    if ((!is_of_group && !is_of_resource) || same_value(n.old_value, n.new_value) ||
+        !may_read(*tree_, n.key, {}))
+      continue;
+    const Tree::Key& key = tree_->key(n.key);
+    api::Event event;
+    event.set_object(n.key.substr(n.key.find('/') + 1));
+    event.set_wall_time_ms(write.wall_ms);
+    event.set_boottime_ns(static_cast<uint64_t>(write.at.ns));
+    event.set_node(origin);
+    if (is_of_resource) {
+      event.set_kind(disk_event::kind);
+      event.set_new_value(
+          disk_event::value_of(resource_state(*tree_, event.object()), key.get(resource::Published)));
+    } else if (n.name == group::Owner) {
+      const NodeId from{n.old_value.number()};
+      event.set_kind("GROUP_OWNER");
+      event.set_old_value(from.is_none() ? no_node : node_name(*tree_, from));
+      event.set_new_value(node_name(*tree_, NodeId{n.new_value.number()}));
+    } else {
+      event.set_kind("GROUP_STATE");
+      event.set_new_value("Failed");
+    }
+    if (is_of_group) event.set_cause(key.get(group::Reason));
+    if (!event.new_value().empty()) publish(std::move(event));
   }
 }
 

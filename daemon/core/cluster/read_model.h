@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -42,6 +43,9 @@ class ReadModel {
  private:
   void tell_changes(const std::vector<ChangeNotice>& notices, const Output::ReplicaWrite& write);
   void publish_remote_states(const std::vector<ChangeNotice>& notices, const Output::ReplicaWrite& write);
+  void publish_group_and_disk_events(const std::vector<ChangeNotice>& notices,
+                                     const Output::ReplicaWrite& write);
+  bool is_repeated(const api::Event& event);
 
   std::string node_;
   Ports ports_;
@@ -49,6 +53,7 @@ class ReadModel {
   std::shared_ptr<Tree> tree_ = std::make_shared<Tree>();
   std::shared_ptr<std::deque<api::Event>> events_ = std::make_shared<std::deque<api::Event>>();
   std::map<uint64_t, Output::Subscription> subscriptions_;  // by client
+  std::set<std::string> silent_disks_;
   uint64_t next_ = 1;
 };
 

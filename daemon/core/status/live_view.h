@@ -7,10 +7,24 @@
 
 #include "base/ids.h"
 #include "model/database/tree.h"
+#include "model/state/group_state.h"
 #include "proto/api.pb.h"
+#include "proto/published.h"
 #include "proto/wire.pb.h"
 
 namespace holdfast::core {
+
+namespace disk_event {
+inline constexpr const char* kind = "DISK_STATE";
+inline constexpr const char* silent = "does not answer";
+
+// Returns the new value of the event, or an empty string if the state proves nothing.
+template <typename List>
+const char* value_of(ResourceState state, const List& published) {
+  if (!published_value(published, published_name::unreachable).empty()) return silent;
+  return state == ResourceState::online ? "answers again" : "";
+}
+}  // namespace disk_event
 
 // Immutable, so any thread may use it. It changes nothing while updates are committed.
 struct LiveView {

@@ -11,6 +11,7 @@ constexpr EventKind kinds[] = {
     {"RESOURCE_STATE", false, "The state of a resource has changed"},
     {"RESOURCE_DIRTY", false, "A resource was stopped by force, or did not stop completely"},
     {"RESOURCE_HELD", false, "A resource was suspended because its node's lease expired, or has resumed"},
+    {"DISK_STATE", false, "A data disk has stopped answering, or answers again"},
     {"CLIENTS", false, "The new owner of a virtual IP has sent tickle ACKs to the clients"},
     {"NODE_STATE", false, "A node has joined"},
     {"NODE_REMOVED", false, "A node has left the cluster"},

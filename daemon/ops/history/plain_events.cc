@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/error.h"
+#include "model/state/nodes.h"
 
 namespace holdfast::ops {
 
@@ -31,6 +32,12 @@ std::optional<api::Event> PlainEvents::rewrite(api::Event event) {
     event.set_object("cluster");
   if (kind == "QUORUM_STATE") event.set_object("quorum");
   if (kind == "NODE_REMOVED") event.clear_cause();  // This is only the phase of the reporting node.
+  if (kind == "GROUP_OWNER") {
+    const bool moves = event.old_value() != core::no_node && event.old_value() != event.new_value();
+    event.set_new_value(moves ? fmt::format("moved from {} to {}", event.old_value(), event.new_value())
+                              : "assigned to " + event.new_value());
+    event.clear_old_value();
+  }
   if (kind != "RESOURCE_STATE" && kind != "RESOURCE_DIRTY") return event;
 
   constexpr uint64_t repeat_window_ms = 10'000;

@@ -7,10 +7,10 @@ const cockpit = window.cockpit;
 const NAME = "org.holdfast.Cluster1";
 const PATH = "/org/holdfast/Cluster1";
 
-// Only the quorum owner has the event GROUP_OWNER. Every node sees the value Owner change.
+// Before 0.5.0, only the quorum owner has the event GROUP_OWNER. Every node sees the value Owner change.
 const KINDS = ["VALUE", "GROUP_STATE", "RESOURCE_STATE", "RESOURCE_DIRTY", "RESOURCE_HELD", "NODE_STATE", "NODE_REMOVED", "NODE_QUARANTINED", "NETWORK_STATE",
-    "NODE_FENCE", "MONITOR_STATE", "CLUSTER_STATE", "QUORUM_STATE", "QUORUM_DEVICE", "CHECKPOINT", "CONFIRMATION"];
-const GROUP_KINDS = ["VALUE", "GROUP_STATE", "RESOURCE_STATE", "RESOURCE_DIRTY", "RESOURCE_HELD", "CHECKPOINT"];
+    "NODE_FENCE", "MONITOR_STATE", "CLUSTER_STATE", "QUORUM_STATE", "QUORUM_DEVICE", "DISK_STATE", "CHECKPOINT", "CONFIRMATION"];
+const GROUP_KINDS = ["VALUE", "GROUP_STATE", "RESOURCE_STATE", "RESOURCE_DIRTY", "RESOURCE_HELD", "DISK_STATE", "CHECKPOINT"];
 const OWNER = /^groups\/([^/]+):Owner$/;
 const EVENTS_MAX = 1000;
 

@@ -25,6 +25,15 @@ std::string how_main_ended(const Unit& unit) {
   return "";
 }
 
+// A unit whose ExecStart= begins with "-" has the result "success" even after a crash.
+std::string why_ended_without_failure(const Unit& unit) {
+  if (unit.job != 0) return "the unit was stopped outside the cluster";
+  if (unit.exit_code == CLD_EXITED && unit.exit_status == 0)
+    return "the main process exited successfully. If that is intended, set RemainAfterExit=yes in the unit";
+  const std::string main = how_main_ended(unit);
+  return main.empty() ? "systemd does not report why the service has stopped" : main;
+}
+
 }  // namespace
 
 Result<std::string> unit_name(const std::string& text) {
@@ -99,11 +108,7 @@ std::string what_happened(const Unit& unit) {
   } else if (unit.result == "success" && unit.active == "activating") {
     why = fmt::format("is still starting ({})", unit.sub);
   } else if (unit.result == "success") {
-    why = fmt::format(
-        "is not active ({}, {}): {}", unit.active, unit.sub,
-        unit.exit_code == CLD_EXITED && unit.exit_status == 0
-            ? "the main process exited successfully. If that is intended, set RemainAfterExit=yes in the unit"
-            : "the unit was stopped outside the cluster");
+    why = fmt::format("is not active ({}, {}): {}", unit.active, unit.sub, why_ended_without_failure(unit));
   } else {
     why = "failed: " + (reason != reasons.end() ? reason->second : std::string());
     std::string main = how_main_ended(unit);

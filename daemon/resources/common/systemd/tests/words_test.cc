@@ -69,8 +69,14 @@ TEST(Words, WhyItIsNotUp) {
   EXPECT_TRUE(says(text, "one of its commands failed")) << text;
   text = what_happened(unit("inactive", "success", CLD_EXITED, 0));
   EXPECT_TRUE(says(text, "RemainAfterExit")) << text;
-  text = what_happened(unit("inactive", "success"));
-  EXPECT_TRUE(says(text, "outside the cluster")) << text;
+  text = what_happened(unit("deactivating", "success", CLD_EXITED, 1));
+  EXPECT_TRUE(says(text, "exited with status 1")) << text;
+  text = what_happened(unit("inactive", "success", CLD_KILLED, 9));
+  EXPECT_TRUE(says(text, "killed by signal 9")) << text;
+  EXPECT_FALSE(says(what_happened(unit("inactive", "success")), "outside the cluster"));
+  Unit stopped = unit("deactivating", "success");
+  stopped.job = 7;
+  EXPECT_TRUE(says(what_happened(stopped), "outside the cluster"));
   Unit skipped = unit("inactive", "success");
   skipped.condition = false;
   EXPECT_TRUE(says(what_happened(skipped), "Condition"));
