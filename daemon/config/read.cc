@@ -3,6 +3,7 @@
 
 #include "base/disk_identity.h"
 #include "base/io/user_file.h"
+#include "base/text/counted.h"
 #include "base/text/nearest.h"
 #include "base/text/plain_name.h"
 #include "base/time/time_units.h"
@@ -239,8 +240,9 @@ void read_peers(Reader& r, const toml::table& root, NodeConfig& c) {
     for (const auto& a : p.addresses) r.address(t->get("addresses"), a);
     if (p.addresses.size() != c.networks.size())
       r.reject(t->get("addresses"),
-               fmt::format("peer '{}' has {} addresses, but there are {} networks", p.name,
-                           p.addresses.size(), c.networks.size()),
+               fmt::format("peer '{}' has {} {}, but the file defines {}", p.name, p.addresses.size(),
+                           p.addresses.size() == 1 ? "address" : "addresses",
+                           counted(c.networks.size(), "network")),
                "Specify one address for each [[network]], in the same order");
     if (!names.insert(p.name).second)
       r.reject(t->get("name"), fmt::format("node name '{}' is used twice", p.name));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/text/counted.h"
 #include "iscsi/block/nvme_controllers.h"
 #include "iscsi/nvme/takeover_check.h"
 #include "iscsi/nvme/tcp_paths.h"
@@ -24,8 +25,8 @@ void judge_common(const ProbeReport& report, ReservationType type, Verdict& out)
     out.warnings.push_back("the target does not report its reservation types. Test them with --exercise");
   if (c.identities.empty()) out.warnings.push_back("the target gives the LUN no identity (VPD page 0x83)");
   if (!report.registered.keys.empty())
-    out.warnings.push_back(fmt::format("{} registrations exist: a host uses this LUN, or did not unregister",
-                                       report.registered.keys.size()));
+    out.warnings.push_back(fmt::format("The LUN has {}: a host uses this LUN, or did not unregister",
+                                       counted(report.registered.keys.size(), "registration")));
   for (const ExerciseStep& step : report.exercise)
     if (!step.passed)
       out.reasons.push_back(fmt::format("the exercise failed at \"{}\": {}", step.name, step.detail));

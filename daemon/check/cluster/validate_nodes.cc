@@ -62,7 +62,7 @@ void validate_quorum(const CheckedNode& node, CheckReport* report) {
     if (!path.error().empty())
       report->add(node.name, "quorum",
                   fmt::format("The quorum path {} does not work: {}", path.name(), path.error()),
-                  "Check the cable, switch, firewall and array. Run on that node: ip -br link; " +
+                  "Check the cable, switch, firewall and quorum device. Run on that node: ip -br link; " +
                       distribution_value("show-firewall"));
 }
 

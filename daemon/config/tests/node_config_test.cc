@@ -179,7 +179,7 @@ INSTANTIATE_TEST_SUITE_P(
         Bad{"NoNetwork", with("[[network]]\nname = \"lan\"\naddress = \"192.0.2.11\"\n", ""),
             "no [[network]]", "1 to 8"},
         Bad{"PeerAddresses", with("[\"192.0.2.12\"]", "[\"192.0.2.12\", \"192.0.3.12\"]"),
-            "peer 'n2' has 2 addresses, but there are 1 networks", "same order"},
+            "peer 'n2' has 2 addresses, but the file defines 1 network", "same order"},
         Bad{"PeerNoList", with("[\"192.0.2.12\"]", "\"192.0.2.12\""), "must be a list", ""},
         Bad{"PeerIsMe", with("id = 2\n", "id = 1\n"), "node id 1 is used twice", ""},
         Bad{"PeerName", with("name = \"n2\"", "name = \"n1\""), "node name 'n1' is used twice", ""},

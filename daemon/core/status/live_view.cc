@@ -27,7 +27,7 @@ std::set<std::string> groups_on(const Tree& tree, NodeSet nodes) {
 std::string silence_text(const Tree& tree, NodeId node) {
   return fmt::format(
       "the states on node '{0}' are unknown: the database cannot be updated, and the node sends no reports. "
-      "Check the quorum LUN with: holdfast --node {0} quorum status",
+      "Check the quorum with: holdfast --node {0} quorum status",
       node_name(tree, node));
 }
 

@@ -51,12 +51,13 @@ std::string some_names(const std::vector<std::string>& names) {
 
 ProblemList::ProblemList(const api::Status& status) {
   if (!is_seen_from_member(status)) {  // The other warnings come from an outdated database.
-    add(make_warning(finding::not_member, {},
-                     with_reason(fmt::format("node '{}' is {}", status.node_name(), status.phase()),
-                                 status.phase_reason()),
-                     status.quorum().state() == "unreachable"
-                         ? "Check the array and the other nodes. Show the errors with: holdfast quorum status"
-                         : ""));
+    add(make_warning(
+        finding::not_member, {},
+        with_reason(fmt::format("node '{}' is {}", status.node_name(), status.phase()),
+                    status.phase_reason()),
+        status.quorum().state() == "unreachable"
+            ? "Check the quorum devices and the other nodes. Show the errors with: holdfast quorum status"
+            : ""));
     for (const auto& found : warnings_of(status))
       if (found.code() == warning::login_failed || found.code() == warning::quorum_paths_failed ||
           found.code() == warning::stop_failed)

@@ -87,8 +87,9 @@ Survival survival_of(const api::Status& status, const std::vector<api::WitnessSt
   bool survives_two = out.spare_witnesses >= 2, survives_some = out.spare_witnesses >= 1;
   for (const auto& domain : domains) {
     if (domain.devices.size() > 1)
-      out.shared.push_back(fmt::format("witnesses {} share an array or a machine, and would fail together",
-                                       join(domain.devices, " and ")));
+      out.shared.push_back(fmt::format(
+          "witnesses {} share {}, and would fail together", join(domain.devices, " and "),
+          std::ranges::all_of(domain.devices, is_file_witness) ? "a machine" : "an array or a machine"));
     for (const auto& second : domains) survives_two = survives_two && survives(domain, second);
     if (survives(domain, domain)) {
       survives_some = survives_some || domain.is_member;

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "base/text/counted.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
 #include "model/state/facts.h"
@@ -24,7 +25,8 @@ std::string some_of(const std::vector<std::string>& groups) {
   std::string out;
   for (size_t i = 0; i < std::min(groups.size(), groups_named); ++i)
     out += (i == 0 ? "'" : ", '") + groups[i] + "'";
-  if (groups.size() > groups_named) out += fmt::format(" and {} more groups", groups.size() - groups_named);
+  if (groups.size() > groups_named)
+    out += fmt::format(" and {}", counted(groups.size() - groups_named, "more group"));
   return out;
 }
 

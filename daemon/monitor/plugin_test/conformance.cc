@@ -15,6 +15,7 @@
 #include "base/io/file_io.h"
 #include "base/io/read_file.h"
 #include "base/process/process.h"
+#include "base/text/counted.h"
 #include "base/time/clock.h"
 #include "monitor/plugin_test/trial.h"
 #include "monitor/runtime/monitor.h"
@@ -169,7 +170,8 @@ class Conformance {
     for (const auto& note : trial_.noted_for_sweep())
       f_.failed(fmt::format("an entry remains in the cleanup record: {}", note));
     if (const size_t left = usage().processes; left > 0)
-      f_.failed(fmt::format("{} processes are still running or were not reaped", left));
+      f_.failed(
+          fmt::format("{} {} still running or not reaped", left, left == 1 ? "process is" : "processes are"));
   }
 
   void one_cycle() {
@@ -190,7 +192,7 @@ class Conformance {
     Usage after = usage();
     for (int i = 0; i < 100 && after.threads > before.threads; ++i, after = usage()) usleep(10'000);
     if (done == 0) return f_.skipped("a cycle takes too long");
-    const std::string in = fmt::format(" in {} cycles", done);
+    const std::string in = " in " + counted(done, "cycle");
     const auto grown = [&](size_t from, size_t to, const char* what) {
       if (to > from) f_.failed(std::to_string(to - from) + " " + what + in);
     };

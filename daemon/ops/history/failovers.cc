@@ -4,6 +4,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "base/text/counted.h"
 #include "ops/history/events.h"
 #include "ops/session/output.h"
 #include "ops/session/resource_goals.h"
@@ -105,12 +106,12 @@ Result<std::vector<Failover>> select_failovers(const Context& context, client::C
   HOLDFAST_TRY(auto found, known_failovers(context, client, o.days, Detail::everything));
   if (!o.id.empty()) std::erase_if(found, [&](const Failover& f) { return f.id != o.id && f.group != o.id; });
   if (!found.empty()) return found;
-  return fail(
-      ErrorCode::not_found,
-      o.id.empty()
-          ? fmt::format("Cannot show a failover: no group has changed its node in the last {} days", o.days)
-          : fmt::format("Cannot find the failover '{}' on this node", o.id),
-      0, "Search further back with --days, or list the failovers with: holdfast postmortem --list");
+  return fail(ErrorCode::not_found,
+              o.id.empty()
+                  ? fmt::format("Cannot show a failover: no group has changed its node in the last {}",
+                                counted(o.days, "day"))
+                  : fmt::format("Cannot find the failover '{}' on this node", o.id),
+              0, "Search further back with --days, or list the failovers with: holdfast postmortem --list");
 }
 
 Json to_json(const Failover& f) {

@@ -2,6 +2,7 @@
 #include <iomanip>
 #include <ostream>
 
+#include "base/text/counted.h"
 #include "model/database/tree.h"
 #include "ops/session/output.h"
 
@@ -281,7 +282,9 @@ void print_forecast(std::ostream& out, const api::Forecast& f) {
 }
 
 void print_event(std::ostream& out, const api::Event& e) {
-  if (e.dropped()) out << fmt::format("({} events were lost here: this reader was too slow)\n", e.dropped());
+  if (e.dropped())
+    out << fmt::format("({} {} lost here: this reader was too slow)\n", counted(e.dropped(), "event"),
+                       e.dropped() == 1 ? "was" : "were");
   out << wall_time(e.wall_time_ms()) << " " << (e.node().empty() ? "" : e.node() + " ") << e.kind() << " "
       << in_one_line(e.object());
   if (!e.old_value().empty() || !e.new_value().empty())

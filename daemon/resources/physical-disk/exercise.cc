@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/counted.h"
 #include "base/time/clock.h"
 #include "build_config.h"
 #include "iscsi/nvme/keys.h"
@@ -33,7 +34,7 @@ class Exercise {
                       step("remove the keys of an earlier test", clear_leftovers()) &&
                       step("reserve", take({})) && step("check that the disk is empty", read_zeros());
     const bool lost = held && step("write until the other node takes over", write_until_refused());
-    if (lost) steps_.back().remark = std::to_string(written_) + " writes";
+    if (lost) steps_.back().remark = counted(written_, "write");
     if (lost) step("check that writes are now refused", refused_everywhere());
     // Let the other node release the disk, even after an error here.
     if (const Status told = held ? tell_end() : Status{}; !told) step("end", told);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "base/text/counted.h"
 #include "base/text/shell_word.h"
 #include "iscsi/block/disk_name.h"
 #include "iscsi/block/partitions.h"
@@ -188,7 +189,8 @@ class VolumeGroupResource : public sdk::Instance {
     const std::string name = "volume group " + settings.group;
     if (found.disks_missing > 0)
       return fail(ErrorCode::not_found,
-                  fmt::format("{} has {} more disks than the resource depends on", name, found.disks_missing),
+                  fmt::format("{} has {} than the resource depends on", name,
+                              counted(found.disks_missing, "more disk")),
                   0,
                   "Add a physical-disk for each disk to Dependencies. List the disks with: vgs -o +devices");
     if (!found.lock_type.empty())

@@ -1,5 +1,6 @@
 #include "service/runtime/node_runtime.h"
 #include "base/disk_identity.h"
+#include "base/text/counted.h"
 #include "base/time/clock.h"
 #include "base/version.h"
 #include "iscsi/nvme/keys.h"
@@ -92,8 +93,8 @@ void NodeRuntime::start(Ports ports, FailedStopsByDirectory left, std::vector<mo
                             resource, what));
   for (const auto& monitor : adopted)
     machine.log(Priority::notice,
-                fmt::format("Adopted the running resource monitor with PID {} ({}) and its {} resources",
-                            monitor.pid(), monitor.software(), monitor.resources_size()));
+                fmt::format("Adopted the running resource monitor with PID {} ({}) and its {}", monitor.pid(),
+                            monitor.software(), counted(monitor.resources().size(), "resource")));
   watchdog_deferred_ = !monitors_->left().empty();
   monitors_->start(adopted);
   may_step_ = true;

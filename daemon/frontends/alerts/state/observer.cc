@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/strings.h"
+#include "base/text/counted.h"
 #include "base/text/shell_word.h"
 #include "holdfast/named.h"
 #include "model/codes/released_text.h"
@@ -56,7 +57,8 @@ std::optional<Alert> with_failover(Alert alert, const std::set<std::string>& nam
   const size_t down = lines.size(), all = down + running.size();
   if (down > 0) {
     alert.level = Level::error;
-    alert.subject += fmt::format(", and {} of its {} groups are not running", down, all);
+    alert.subject += fmt::format(", and {} of its {} {} not running", down, counted(all, "group"),
+                                 down == 1 ? "is" : "are");
   } else if (all > 0) {
     alert.subject += fmt::format("; its {}{} elsewhere after {}", all,
                                  all == 1 ? " group runs" : " groups run", format_seconds(elapsed.ms()));
@@ -64,7 +66,7 @@ std::optional<Alert> with_failover(Alert alert, const std::set<std::string>& nam
   lines.insert(lines.end(), running.begin(), running.end());
   if (all > listed_groups_max) {
     lines.resize(listed_groups_max);
-    lines.push_back(fmt::format("and {} more groups\n", all - listed_groups_max));
+    lines.push_back(fmt::format("and {}\n", counted(all - listed_groups_max, "more group")));
   }
   alert.text = join(lines, "") + alert.text;
   return alert;

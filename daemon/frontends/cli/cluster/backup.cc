@@ -4,6 +4,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "base/text/counted.h"
 #include "base/version.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
@@ -64,8 +65,8 @@ int backup_create(Context& c, const BackupOptions& o) {
                            {"sequence", backup->state().sequence()},
                            {"files", backup->files_size()}});
   else
-    c.out << fmt::format("Wrote the database as of update {}, and the files of {} resources, to {}\n",
-                         backup->state().sequence(), backup->files_size(), o.file);
+    c.out << fmt::format("Wrote the database as of update {}, and the files of {}, to {}\n",
+                         backup->state().sequence(), counted(backup->files().size(), "resource"), o.file);
   return exit_ok;
 }
 
@@ -105,7 +106,7 @@ int backup_inspect(Context& c, const BackupOptions& o) {
       joined(json["resources"]), (backup->files().empty() ? "Files of:     no resource\n" : "Files of\n"));
   for (const auto& files : json["files"])
     c.out << "  " << files["resource"].get<std::string>()
-          << fmt::format(": {} files of {}, {} bytes\n", files["files"].dump(),
+          << fmt::format(": {} of {}, {} bytes\n", counted(files["files"].get<uint64_t>(), "file"),
                          wall_time(files["wall_time_ms"]), files["bytes"].dump());
   if (!backup->missing_files().empty())
     c.out << fmt::format("The backup is incomplete. It lacks the files of: {}\n",

@@ -64,9 +64,7 @@ SetPreview preview_set(const api::Status& status, const std::vector<std::string>
     out.text +=
         fmt::format("One node alone cannot run: {} of these machines must be on.\n", devices.size() / 2 + 1);
   if (!out.formatted.empty())
-    out.text +=
-        "The administrator of a witness is trusted like that of an array, and can read and change the "
-        "cluster database.\n";
+    out.text += "The administrator of a witness is trusted, and can read and change the cluster database.\n";
   return out;
 }
 

@@ -16,8 +16,7 @@ namespace {
 
 constexpr Duration witness_call_timeout = Duration::seconds(10);
 constexpr const char* witness_trust_text =
-    "The administrator of a witness is trusted like that of a storage array, and can read and change the "
-    "cluster database.";
+    "The administrator of a witness is trusted, and can read and change the cluster database.";
 
 Result<witness::Reply> ask_local_witness(const std::string& dir, witness::Request::Kind kind,
                                          const std::string& cluster_id = "") {

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/io/user_file.h"
+#include "base/text/counted.h"
 #include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/db/export_file.h"
@@ -181,8 +182,8 @@ int make_changes(Context& c, client::Client& client, const std::vector<core::Cha
     return n.kind == Kind::key_deleted || n.old_value.kind_case() != tree::Value::KIND_NOT_SET;
   });
   if (replaced != 0)
-    if (int no =
-            confirm_on_terminal(c, fmt::format("This overwrites or deletes {} values and keys", replaced)))
+    if (int no = confirm_on_terminal(c, fmt::format("This overwrites or deletes {} {}", replaced,
+                                                    replaced == 1 ? "value or key" : "values and keys")))
       return no;
   return change(c, client, edit.done(), done);
 }
@@ -406,9 +407,9 @@ int database_import(Context& c, const DatabaseOptions& o) {
   });
   if (skipped != 0)
     c.err << fmt::format(
-        "holdfast: Skipped {} changes to runtime state, such as owners and members. Only the cluster writes "
+        "holdfast: Skipped {} to runtime state, such as owners and members. Only the cluster writes "
         "that state.\n",
-        skipped);
+        counted(skipped, "change"));
   return make_changes(c, compared->client, compared->changes,
                       expect_old_values(compared->present, compared->changes), o.dry_run,
                       "imported " + o.file);

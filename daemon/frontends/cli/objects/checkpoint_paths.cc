@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "base/text/counted.h"
 #include "base/time/clock.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/objects/checkpoint_files.h"
@@ -98,8 +99,8 @@ Result<std::vector<std::string>> describe_captured(client::Client& client, const
     lines.push_back(
         entries == 0
             ? fmt::format("{} does not exist on {}. It will be captured when it appears there.", path, owner)
-            : fmt::format("Captured {} on {}: {}{}{} bytes", path, owner, count,
-                          count == 1 ? " file, " : " files, ", bytes));
+            : fmt::format("Captured {} on {}: {}, {}", path, owner, counted(count, "file"),
+                          counted(bytes, "byte")));
   }
   return lines;
 }

@@ -6,6 +6,7 @@
 
 #include <utility>
 
+#include "base/text/counted.h"
 #include "base/time/clock.h"
 
 namespace holdfast::program {
@@ -20,8 +21,8 @@ constexpr Duration told_period = Duration::seconds(10);
 constexpr int told_max = 1000;
 
 std::string missing(uint64_t lines) {
-  return fmt::format("Dropped {} lines of output, because the program wrote more than {} in {} s", lines,
-                     told_max, told_period.ms() / 1000);
+  return fmt::format("Dropped {} of output, because the program wrote more than {} in {} s",
+                     counted(lines, "line"), told_max, told_period.ms() / 1000);
 }
 
 }  // namespace
