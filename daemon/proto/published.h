@@ -39,14 +39,4 @@ std::vector<std::string> notes_in(const List& items) {
   return notes;
 }
 
-// Returns the only complete half of a mirror, or an empty string. Plug-ins of 0.3.0 name it only in a
-// warning.
-template <typename List>
-std::string only_copy_of(const List& items) {
-  constexpr std::string_view before = "The mirror is degraded: only '";
-  const std::string warning = published_value(items, published_name::warning);
-  if (!warning.starts_with(before)) return published_value(items, published_name::only_copy);
-  return warning.substr(before.size(), warning.find("' has all data") - before.size());
-}
-
 }  // namespace holdfast

@@ -145,6 +145,7 @@ void CheckpointManager::on_captured(FilesCaptured captured, Instant now) {
   if (captured.last) local.capturing = false;
   if (!captured.error.empty()) complain(captured.resource, local, to_utf8(captured.error));
   if (captured.unsaved) local.capture_problem = to_utf8(*captured.unsaved, 4096);
+  if (captured.unsaved) local.unusable_paths = to_utf8(join(captured.unusable, "\n"), 32768);
   if (!captured.data.empty()) {
     wire::CheckpointPut put;
     put.set_resource(captured.resource);
@@ -239,6 +240,9 @@ void CheckpointManager::publish_capture(const std::string& resource, Local& loca
       .set(key, resource::CaptureGeneration, local.generation)
       .set(key, resource::CapturePaths, local.paths)
       .set(key, resource::CaptureProblem, problem);
+  constexpr uint64_t level_of_problem_paths = 6;
+  if (tree.get("cluster", cluster::FunctionalLevel) >= level_of_problem_paths)
+    edit.set(key, resource::CaptureProblemPath, local.capture_problem->empty() ? "" : local.unusable_paths);
   host_.propose(edit.done(), fmt::format("result of capturing the files of resource '{}'", resource),
                 [this](const Status&) { look_again(); });
 }

@@ -105,6 +105,7 @@ class CheckpointManager {
     std::string readiness_problem;  // Why the restore failed.
     bool start_failed = false;
     std::optional<std::string> capture_problem;  // of the last capture; none before the first capture
+    std::string unusable_paths;                  // of capture_problem, one in each line
     std::string store_problem;                   // why the last capture is not stored
     uint64_t newest = 0;                         // the newest version when `overdue_at` was set
     Instant overdue_at;                          // when a missing new version becomes a store_problem

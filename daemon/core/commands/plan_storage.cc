@@ -3,6 +3,7 @@
 #include "base/mirror_record.h"
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
+#include "model/codes/released_text.h"
 #include "model/lun/store.h"
 #include "model/mirror/mirror.h"
 #include "model/properties/fields.h"

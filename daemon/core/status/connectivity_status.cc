@@ -38,6 +38,8 @@ void fill_connectivity(const Tree& tree, NodeSet members, api::Status* status) {
                      groups.size() == 1 ? "" : fmt::format(" and {} more", groups.size() - 1),
                      nodes.size() == 1 ? "node" : "nodes", objects::quoted_list(nodes), why),
          fmt::format("Show the details with: holdfast why group {}", shell_word(group)));
+    if (groups.size() > 1)
+      status->mutable_warning_details()->rbegin()->mutable_groups()->Add(groups.begin(), groups.end());
   }
 }
 

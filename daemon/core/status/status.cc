@@ -183,6 +183,7 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
       auto* readiness_problem = out->add_readiness_problems();
       readiness_problem->set_resource(resource);
       readiness_problem->set_why(why);
+      if (resource.empty()) readiness_problem->set_subject(released_subject(why));
     }
     if (state != 1)
       for (auto& text : readiness_warnings(tree, node.key, readiness_problems))

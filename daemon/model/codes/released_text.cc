@@ -1,5 +1,7 @@
 #include "model/codes/released_text.h"
 #include <cstdlib>
+#include "base/strings.h"
+#include "proto/published.h"
 
 namespace holdfast::core {
 namespace {
@@ -23,10 +25,21 @@ const char* warning_code(const std::string& text) {
   return mentions(text, "' is leaving the cluster") ? warning::node_leaving : warning::unknown;
 }
 
+// Before 0.5.0, a warning about several groups names none of them in a field.
+void add_disconnected_groups(const api::Status& status, api::Warning* warning) {
+  for (const auto& node : status.nodes())
+    for (const auto& check : node.connectivity_problems())
+      if (warning->text().ends_with(fmt::format("{}. {}", check.why(), warning->next())))
+        warning->mutable_groups()->MergeFrom(check.groups());
+}
+
 }  // namespace
 
 std::vector<api::Warning> warnings_of(const api::Status& status) {
   std::vector<api::Warning> out(status.warning_details().begin(), status.warning_details().end());
+  for (auto& found : out)
+    if (found.code() == warning::connectivity_lost && found.group().empty() && found.groups().empty())
+      add_disconnected_groups(status, &found);
   if (!out.empty()) return out;
   for (const auto& text : status.warnings()) {
     api::Warning& warning = out.emplace_back();
@@ -63,6 +76,29 @@ Protection protection_of(const api::NodeStatus& node) {
 
 bool is_evicted(const api::Status& status) {
   return status.evicted() || mentions(status.phase_reason(), "this node was evicted");
+}
+
+// Plug-ins of 0.3.0 name the half only in a warning.
+std::string only_copy_of(const std::vector<std::string>& published) {
+  constexpr std::string_view before = "The mirror is degraded: only '";
+  const std::string text = published_value(published, published_name::warning);
+  if (!text.starts_with(before)) return published_value(published, published_name::only_copy);
+  return text.substr(before.size(), text.find("' has all data") - before.size());
+}
+
+std::string released_subject(const std::string& why) {
+  constexpr std::string_view prefix = "resource '";
+  return why.starts_with(prefix) ? why.substr(prefix.size(), why.find("': ") - prefix.size()) : "";
+}
+
+uint64_t released_gap_start(const std::string& cause) {
+  for (const auto& word : split(cause, ' '))
+    if (const auto number = to_number<uint64_t>(word)) return *number;
+  return 1;
+}
+
+bool released_capture_rejects(const std::string& problem, const std::string& path) {
+  return problem.find("Cannot checkpoint " + path + ": ") != std::string::npos;
 }
 
 std::string released_protection_text(const Protection& codes) {

@@ -1,4 +1,4 @@
-// Releases 0.1 and 0.2 report some facts only as text. Only this module may match the text of a message.
+// Earlier releases store or send some facts only as text. Only this module may match the text of a message.
 #pragma once
 #include <string>
 #include <utility>
@@ -12,8 +12,18 @@ std::vector<api::Warning> warnings_of(const api::Status& status);
 std::string owner_cause_of(const api::GroupStatus& group);
 Protection protection_of(const api::NodeStatus& node);
 bool is_evicted(const api::Status& status);
+// Returns the only complete half of a mirror, or an empty string.
+std::string only_copy_of(const std::vector<std::string>& published);
 
-// Returns the text that these releases expect in a node's Protection value.
+// Returns the resource of a readiness problem that does not affect the placement, or an empty string. Every
+// release stores that name only in the text.
+std::string released_subject(const std::string& why);
+// Returns the first missed update from the cause of a gap in the history. For releases before 0.5.0.
+uint64_t released_gap_start(const std::string& cause);
+// True if the result of a capture says that the path cannot be checkpointed. For functional levels below 6.
+bool released_capture_rejects(const std::string& problem, const std::string& path);
+
+// Returns the text that releases 0.1 and 0.2 expect in a node's Protection value.
 std::string released_protection_text(const Protection& codes);
 
 struct Silence {

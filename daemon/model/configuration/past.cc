@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "model/codes/released_text.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 
@@ -116,7 +117,10 @@ Past past_of_gap(const tree::PastUpdate& gap, const Tree& before, const Tree& af
   std::erase_if(notices, counts_instance_update);  // Other updates of the gap may have changed anything.
   Past past = past_of(update, notices);
   for (auto* entry : {&past.configuration, &past.applications})
-    if (*entry) (*entry)->set_several(true);
+    if (*entry) {
+      (*entry)->set_several(true);
+      (*entry)->set_first(gap.first());
+    }
   return past;
 }
 
@@ -132,11 +136,8 @@ std::string gap_cause(uint64_t first, uint64_t last) {
 
 std::optional<api::HistoryGap> gap_of(const tree::PastUpdate& update) {
   if (!update.several()) return std::nullopt;
-  const auto words = split(update.cause(), ' ');
-  const auto number =
-      std::ranges::find_if(words, [](const auto& word) { return to_number<uint64_t>(word).has_value(); });
   api::HistoryGap gap;
-  gap.set_first(number == words.end() ? 1 : to_number<uint64_t>(*number).value_or(1));
+  gap.set_first(update.first() != 0 ? update.first() : released_gap_start(update.cause()));
   gap.set_last(update.sequence());
   gap.set_wall_time_ms(update.wall_time_ms());
   return gap;

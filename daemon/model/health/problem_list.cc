@@ -29,9 +29,8 @@ bool is_seen_from_member(const api::Status& status) {
 }
 
 std::string resource_of(const api::ReadinessProblem& problem) {
-  constexpr std::string_view prefix = "resource '";
-  if (!problem.resource().empty() || !problem.why().starts_with(prefix)) return problem.resource();
-  return problem.why().substr(prefix.size(), problem.why().find("': ") - prefix.size());
+  if (!problem.resource().empty()) return problem.resource();
+  return problem.subject().empty() ? released_subject(problem.why()) : problem.subject();
 }
 
 bool is_silent(const api::ResourceStatus& disk) {
@@ -108,6 +107,8 @@ void ProblemList::add(const api::Warning& warning) {
       {{warning.code(),
         service_of_group_[resource == resources_.end() ? warning.group() : resource->second->group()]},
        problem});
+  for (const auto& group : warning.groups())
+    by_group_.insert({{warning.code(), service_of_group_[group]}, problem});
   by_node_.insert({{warning.code(), warning.node()}, problem});
 }
 
@@ -177,14 +178,6 @@ void ProblemList::link_effects(const api::Status& status) {
       for (const auto* effect : {of_node(node_down, node.name()), of_node(node_stopped, node.name()),
                                  of_node(node_quarantined, node.name()), of_node(single_node, "")})
         cause_of_.try_emplace(effect, absence);
-  // A warning about several groups names none of them in its field.
-  for (auto [entry, end] = by_group_.equal_range({connectivity_lost, ""});
-       entry != end && entry->first.second.empty(); ++entry)
-    for (const auto& node : status.nodes())
-      for (const auto& check : node.connectivity_problems())
-        if (entry->second->text.ends_with(check.why()))
-          for (const auto& group : check.groups())
-            by_group_.insert({{connectivity_lost, group}, entry->second});
   if (HealthProblem* quorum = of_node(quorum_degraded, ""))
     for (const auto& problem : problems_)
       if (is_in(problem.code,

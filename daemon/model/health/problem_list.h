@@ -13,9 +13,8 @@ namespace holdfast::core {
 
 bool is_member(const api::NodeStatus& node);
 bool is_seen_from_member(const api::Status& status);
-// Returns the resource that a readiness problem concerns, or an empty string. Every release names it only in
-// the text if the problem does not affect the placement, such as a missing directory that a checkpoint may
-// restore.
+// Returns the resource that a readiness problem concerns, or an empty string. That includes a problem that
+// does not affect the placement, such as a missing directory that a checkpoint may restore.
 std::string resource_of(const api::ReadinessProblem& problem);
 bool is_silent(const api::ResourceStatus& disk);
 std::string silent_disk_text(const std::string& disk);

@@ -38,6 +38,7 @@ struct FilesCaptured {
   std::vector<std::string> covered;  // the paths that `data` describes
   // Why the capture lacks changes; empty if it is complete. None if this event only reports an error.
   std::optional<std::string> unsaved;
+  std::vector<std::string> unusable = {};  // the paths that `unsaved` names
 };
 struct FilesRestored {
   std::string resource;

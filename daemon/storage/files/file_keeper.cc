@@ -146,6 +146,7 @@ class Worker {
     // With the keys of before nothing is lost; it has to be told all the same.
     if (auto fresh = seal_.refresh(); !fresh) out.error = fresh.error().text();
     if (const Status packed = pack_changes(watched, &out); !packed) out.unsaved = packed.error().text();
+    out.unusable = watched.files.unusable();
     if (!out.unsaved->empty()) out.error = *out.unsaved;
     const bool reported = out.error == watched.reported;
     if (!last && out.data.empty() && reported) return;

@@ -175,8 +175,11 @@ Status ResourceFiles::started(const Paths& covered) {
 
 Result<Capture> ResourceFiles::capture(const Paths& paths) {
   Capture out;
+  unusable_.clear();
   const auto add_problem = [&](const std::string& path, const std::string& cause) {
-    if (!cause.empty()) append_item(out.problem, ". ", core::unusable_path(path) + cause);
+    if (cause.empty()) return;
+    append_item(out.problem, ". ", core::unusable_path(path) + cause);
+    unusable_.push_back(path);
   };
   const Paths roots = allowed(paths), lost = unmounted(roots), readable = without(roots, lost);
   for (const auto& path : without(paths, roots))
@@ -184,8 +187,10 @@ Result<Capture> ResourceFiles::capture(const Paths& paths) {
   for (const auto& root : lost) add_problem(root, "the file system is no longer mounted");
   if (!lost.empty() && previous_.empty()) return fail(ErrorCode::not_found, out.problem);
   for (const auto& root : readable)
-    if (const auto at = locate(root); !at && at.error().code != ErrorCode::not_found)
+    if (const auto at = locate(root); !at && at.error().code != ErrorCode::not_found) {
+      unusable_ = {root};
       return fail(at.error().code, core::unusable_path(root) + at.error().text());
+    }
   HOLDFAST_TRY(FileArchive packed, pack_files(readable, lost, previous_));
   if (unmounted(roots) != lost)
     return fail(ErrorCode::busy,

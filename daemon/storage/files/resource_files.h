@@ -41,6 +41,8 @@ class ResourceFiles {
   // The resource has started, or its paths have changed. The newest version describes the `covered` paths.
   Status started(const Paths& covered);
   Result<Capture> capture(const Paths& paths);
+  // The paths that the last capture could not use, even if it has failed.
+  const Paths& unusable() const { return unusable_; }
   // The resource has stopped. Call it after the last capture.
   Status stopped(const Paths& paths);
 
@@ -67,6 +69,7 @@ class ResourceFiles {
   std::map<std::string, std::set<std::string>>
       mounts_;            // for each path, the mount points that its files need
   std::string previous_;  // the last archive, for paths that become unmounted
+  Paths unusable_;
 };
 
 }  // namespace holdfast

@@ -250,6 +250,7 @@ Status ReplicaFile::move_history(uint64_t known, const std::vector<std::pair<std
   gap.set_wall_time_ms(wall_time_ms);
   gap.set_cause(core::gap_cause(first_missed, sequence.value));
   gap.set_several(true);
+  gap.set_first(first_missed);
   RETURN_IF_ERROR(add(core::past_of_gap(gap, before, now)));
   // The missed updates may have undone each other, which leaves no entry above.
   return add(gaps, gap);

@@ -8,6 +8,7 @@
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/objects/checkpoint_files.h"
 #include "holdfast/named.h"
+#include "model/codes/released_text.h"
 #include "model/configuration/expected.h"
 #include "model/lun/files.h"
 #include "model/properties/fields.h"
@@ -78,7 +79,16 @@ api::Command remove_paths(const core::Tree& tree, const std::string& resource, c
 struct CaptureOutcome {
   std::string problem;  // as the owner reports it
   std::vector<std::string> lines;
+  bool rejects_added_path = false;
 };
+
+bool rejects_any(const core::Tree::Key& resource, const PathList& paths) {
+  return std::ranges::any_of(paths, [&](const std::string& path) {
+    return resource.find(core::resource::CaptureProblemPath) != nullptr
+               ? is_in(path, split(resource.get(core::resource::CaptureProblemPath), '\n'))
+               : core::released_capture_rejects(resource.get(core::resource::CaptureProblem), path);
+  });
+}
 
 Result<std::vector<std::string>> describe_captured(client::Client& client, const core::Tree& tree,
                                                    const std::string& resource, const PathList& added,
@@ -118,7 +128,9 @@ Result<CaptureOutcome> await_capture(client::Client& client, const std::string& 
     const auto problem = core::capture_report(tree, name, group->generation());
     if (!problem) continue;
     if (!problem->empty())
-      return CaptureOutcome{*problem, {"Warning: " + core::unsaved_warning(tree, name, group->generation())}};
+      return CaptureOutcome{*problem,
+                            {"Warning: " + core::unsaved_warning(tree, name, group->generation())},
+                            rejects_any(tree.key(core::resource_path(name)), added)};
     HOLDFAST_TRY(auto lines, describe_captured(client, tree, name, added, group->owner()));
     return CaptureOutcome{"", std::move(lines)};
   }
@@ -142,8 +154,7 @@ int checkpoint_add(Context& c, const CheckpointOptions& o) {
   auto outcome = await_capture(*client, o.resource, *added,
                                std::min(capture_timeout, Duration::seconds(c.wait_seconds)));
   if (!outcome) outcome = CaptureOutcome{"", {"Cannot check the capture: " + outcome.error().text()}};
-  for (const auto& path : *added) {
-    if (outcome->problem.find(core::unusable_path(path)) == std::string::npos) continue;
+  if (outcome->rejects_added_path) {
     const auto undone = modify(*client, "resources",
                                [&](const core::Tree& tree) { return remove_paths(tree, o.resource, fresh); });
     return report(

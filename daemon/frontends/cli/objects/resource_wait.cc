@@ -7,6 +7,7 @@
 #include "base/time/clock.h"
 #include "frontends/cli/common/actions.h"
 #include "holdfast/named.h"
+#include "model/codes/released_text.h"
 #include "ops/session/service.h"
 #include "proto/published.h"
 
@@ -26,7 +27,9 @@ int resource_wait(Context& context, const ShowOptions& options) {
                               "List the resources with: holdfast resource list"});
     std::string missing = "the resource is " + resource->state_text();
     if (resource->state_text() == "Online")
-      missing = only_copy_of(resource->published()).empty() ? "" : published(*resource, "Warning");
+      missing = core::only_copy_of({resource->published().begin(), resource->published().end()}).empty()
+                    ? ""
+                    : published(*resource, "Warning");
     if (missing.empty()) break;
     if (uptime_now() >= deadline)
       return report(context,

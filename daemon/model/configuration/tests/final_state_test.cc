@@ -261,6 +261,8 @@ TEST(HistoryGap, IsReadFromTheEntriesOfAllReleases) {
     entry.set_cause(cause);
     EXPECT_EQ(gap_of(entry).value_or(api::HistoryGap()).first(), 12U);
   }
+  entry.set_first(14);
+  EXPECT_EQ(gap_of(entry).value_or(api::HistoryGap()).first(), 14U);
 }
 
 }  // namespace
