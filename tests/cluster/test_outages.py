@@ -48,7 +48,8 @@ def assert_stays_down(node, seconds):
 
 
 def problems(node):
-    return [problem for problem in node.status()["health"]["problems"] if problem["severity"] != "note"]
+    """The test clusters may report that they lack the CA key, which no fault here causes."""
+    return [problem for problem in node.status()["health"]["problems"] if problem["severity"] != "note" and problem["code"] != "ca-key-lost"]
 
 
 def test_a_service_stays_down_while_the_array_is_silent():

@@ -210,11 +210,11 @@ void ProblemList::merge_storage_problems(const api::Status& status) {
   std::map<std::string, HealthProblem*> cables;  // by node
   for (const auto& node : status.nodes()) {
     HealthProblem* cause = quorum != nullptr ? quorum : of_node(quorum_unreachable, node.name());
-    if (cause != nullptr) merge(of_node(quorum_paths_failed, node.name()), cause);
     cables[node.name()] = cause;
     if (cause == nullptr) cause = array;
-    for (auto [login, end] = by_node_.equal_range({login_failed, node.name()});
-         cause != nullptr && login != end; ++login)
+    if (cause == nullptr) continue;
+    merge(of_node(quorum_paths_failed, node.name()), cause);
+    for (auto [login, end] = by_node_.equal_range({login_failed, node.name()}); login != end; ++login)
       merge(login->second, cause);
   }
   for (const auto& [node, disk, problem] : unready_) {
@@ -260,9 +260,9 @@ HealthProblem* ProblemList::shown_cause_of(HealthProblem* problem) const {
 
 void ProblemList::explain_group(const std::string& group, HealthProblem* cause) {
   using namespace warning;
-  if (is_in(cause->code, absence_codes))
+  if (is_in(cause->code, absence_codes) || cause->severity == Severity::critical)
     for (auto [effect, end] = by_group_.equal_range({finding::no_standby, group}); effect != end; ++effect)
-      cause_of_.try_emplace(effect->second, cause);
+      if (effect->second->code == finding::no_standby) cause_of_.try_emplace(effect->second, cause);
   for (const char* code :
        {group_failed, group_offline, group_partly_online, resource_failed, finding::service_failing})
     for (auto [effect, end] = by_group_.equal_range({code, group}); effect != end; ++effect)
