@@ -81,4 +81,5 @@ def test_the_move_of_a_failed_group_does_not_hide_the_failure():
         first.cli("resource", "fail", "app", check=False)
         wait_for("the group has failed", lambda: "group-failed" in [warning["code"] for warning in first.status()["warning_details"]], 30)
         first.cli("group", "move", "app", "n1")
+        wait_for("the service has run for 10 s", lambda: state_of(first, "app") != "down", 30)
         assert state_of(first, "app") == "not-protected"

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "base/strings.h"
+#include "base/witness_name.h"
 #include "model/codes/released_text.h"
 #include "model/properties/fields.h"
 #include "model/state/connectivity.h"
@@ -207,6 +208,12 @@ void ProblemList::merge_storage_problems(const api::Status& status) {
     array->text += further.size() == 1
                        ? fmt::format(". The disk {} does not answer either", further.front())
                        : fmt::format(". The disks {} do not answer either", some_names(further));
+  const auto is_silent_lun = [](const api::WitnessStatus& witness) {
+    return witness.state() == "unreachable" && !is_file_witness(witness.device());
+  };
+  if (array != nullptr && by_node_.count({witness_failed, ""}) == 1 &&
+      std::ranges::any_of(status.quorum().witnesses(), is_silent_lun))
+    merge(of_node(witness_failed, ""), array);
   std::map<std::string, HealthProblem*> cables;  // by node
   for (const auto& node : status.nodes()) {
     HealthProblem* cause = quorum != nullptr ? quorum : of_node(quorum_unreachable, node.name());
