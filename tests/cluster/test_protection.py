@@ -66,4 +66,5 @@ def test_each_node_on_which_the_service_has_failed_is_no_standby():
         os.kill(next(int(pid) for pid in run("ip", "netns", "pids", node.ns).stdout.split()
                      if run("ps", "-o", "comm=", "-p", pid, check=False).stdout.strip() == "sleep"), signal.SIGKILL)
         wait_for("the service reaches n3", lambda: c.group_online("app", node) == "n3", 60)
+        wait_for("the service has run for 10 s", lambda: state_of(node, "app") != "down", 30)
         assert state_of(node, "app") == "not-protected"

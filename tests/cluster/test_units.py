@@ -19,6 +19,23 @@ def test_the_death_of_a_unit_is_noticed_without_polling(cluster):
     wait_for("each death counts once", lambda: cluster.nodes[0].status()["resources"][0]["restarts"] == kills)
 
 
+def test_a_crash_is_not_blamed_on_an_administrator(cluster, tmp_path):
+    """Like Debian's PostgreSQL, the unit ignores the exit status of its program."""
+    node, crash = cluster.nodes[0], tmp_path / "crash"
+    (tmp_path / "config/systemd/user/db.service").write_text(
+        f"[Service]\nExecStart=-/bin/sh -c 'until rm {crash}; do sleep 0.1; done 2>/dev/null; exit 3'\nExecStop=/bin/sleep 0.3\n")
+    cluster.systemd.ask("daemon-reload")
+    node.cli("group", "create", "g")
+    node.cli("resource", "create", "db", "--group", "g", "--type", "systemd-unit", "Unit=db")
+    node.cli("group", "online", "g")
+    crash.touch()
+    wait_for("the event names the crash", lambda: "exited with status 3" in node.cli("events").stdout)
+    assert "outside the cluster" not in node.cli("events").stdout
+    wait_for("the unit runs again", lambda: cluster.group_online("g", node))
+    cluster.systemd.ask("stop", "db")
+    wait_for("the event names the stop", lambda: "stopped outside the cluster" in node.cli("events").stdout, 30)
+
+
 def test_a_timer_runs_its_job_only_while_its_group_is_online(cluster, tmp_path):
     node, units, runs = cluster.nodes[0], tmp_path / "config/systemd/user", tmp_path / "runs"
     (units / "job.service").write_text(f"[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo >>{runs}; exit 3'\n")

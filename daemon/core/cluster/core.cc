@@ -47,9 +47,7 @@ Core::Core(CoreConfig config)
       live_reports_(
           config_.self, membership_, updates_, failover_,
           [this](NodeSet to, wire::Peer& message) { send_peers(to, message); },
-          [this](const std::string& disk, const char* value) {
-            event(disk_event::kind, disk, "", value, "");
-          }),
+          [this](const std::string& disk, const char* value) { event("DISK_STATE", disk, "", value, ""); }),
       space_reports_(config_.self, membership_, failover_,
                      [this](NodeSet to, wire::Peer& message) { send_peers(to, message); }),
       api_handler_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); },

@@ -14,13 +14,13 @@
 #include "model/properties/property.h"
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"
+#include "model/schema/shown_state.h"
 #include "model/state/disks.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/readiness.h"
-#include "model/state/shown_state.h"
 
 namespace holdfast::core {
 namespace {

@@ -1,4 +1,4 @@
-#include "model/state/shown_state.h"
+#include "model/schema/shown_state.h"
 
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
