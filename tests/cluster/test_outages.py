@@ -112,6 +112,25 @@ def test_a_takeover_is_never_only_partly_online():
         assert [problem["code"] for problem in problems(n2)] == ["node-down"]
 
 
+def test_the_wait_after_a_cold_start_has_a_cause():
+    with Cluster(2) as c:
+        n1, n2 = c.nodes
+        add_program(n1, "exec sleep 100000")
+        add_disk(c, c.target.add_lun(2, 16))
+        start(n1)
+        n1.cli("cluster", "set", "HeartbeatTimeoutMs=2500")
+        n1.cli("group", "set", "db", "PreferredOwners=n2")
+        n1.cli("group", "move", "db", "n2")
+        for node in c.nodes:
+            node.power_loss()
+        for node in c.nodes:
+            node.power_on()
+        c.wait_members(c.nodes, 60)
+        seen = {(health["services"][0]["state"], health["services"][0]["cause"]) for health in healths(n1, 6)}
+        assert not any("partly online" in cause for _, cause in seen), seen
+        assert any(state == "changing" and "leases" in cause for state, cause in seen), seen
+
+
 def test_a_late_array_uses_no_failover():
     with Cluster(2, second_portal=True) as c:
         n1, n2 = c.nodes

@@ -199,9 +199,15 @@ void Core::fill_runtime(api::Status* s) const {
          fmt::format("Check them with: holdfast --node {} quorum status", s->node_name()));
   if (!quorum_.proven_at().is_never())
     q->set_beacon_age_ms(static_cast<uint64_t>(std::max<int64_t>(0, (now_ - quorum_.proven_at()).ms())));
-  if (!failover_.guard_until().is_never() && now_ < failover_.guard_until() + start_published_within)
-    *s->add_findings() =
-        make_warning(finding::lease_wait, {}, "waiting until no absent node can still run the service");
+  for (const NodeId id : m.view().set()) {
+    const auto peer = m.peers().find(id);
+    const Instant until = id == config_.self        ? failover_.guard_until()
+                          : peer != m.peers().end() ? peer->second.guard_until
+                                                    : Instant();
+    if (!until.is_never() && now_ < until + start_published_within)
+      *s->add_findings() = make_warning(finding::lease_wait, {.node = node_name(id)},
+                                        "the start waits until the leases of earlier owners have expired");
+  }
   warn_of_old_backups(tree(), wall_ms_, s);
   warn_of_quarantines(tree(), wall_ms_, s);
   if (lun_lost_at_.is_never())

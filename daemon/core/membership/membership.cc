@@ -133,6 +133,7 @@ bool Membership::note_peer(PeerInfo& peer, Incarnation incarnation, int network,
   peer.member_since = member_ms == 0 ? Instant() : received_at - Duration::milliseconds(member_ms);
   peer.applied = hb.applied_sequence();
   peer.lease = Duration::milliseconds(hb.lease_ms());
+  if (hb.guard_left_ms() != 0) peer.guard_until = received_at + Duration::milliseconds(hb.guard_left_ms());
   // A joining node may receive the groups of a node that was just removed, so it adopts the members' wait.
   // Members ignore this field, or they would prolong each other's wait forever.
   if (view_.members.empty() && hb.guard_left_ms() != 0) {

@@ -100,6 +100,7 @@ struct PeerInfo {
   bool stopping = false;
   bool runs_resources = false;
   Instant member_since;  // Never, unless its heartbeats report it.
+  Instant guard_until;   // As the peer has last reported it. Only the status uses it.
   bool records_incarnation = false;
   uint64_t applied = 0;  // sequence of the newest update that is in its database
   Duration lease;        // The longest lease that it may still have.

@@ -109,7 +109,7 @@ constexpr auto finding_kinds = std::to_array<ProblemKind>({
     {finding::fencing_untested, Severity::note,
      "The cluster has disks, but no recorded fencing test of all nodes."},
     {finding::lease_wait, Severity::note,
-     "A service starts when the leases of the absent nodes have expired.",
+     "A service starts when the leases of its earlier owners have expired.",
      "Follow the progress with: holdfast watch"},
     {finding::network_down, Severity::warning, "A network carries no heartbeats from a member.",
      "Check its cables and switches, then run: holdfast cluster check"},

@@ -170,7 +170,7 @@ TEST_F(HealthTest, ASilentDiskKeepsAServiceDownUnlessItsMirrorHasAnotherHalf) {
 }
 
 TEST_F(HealthTest, TheWaitForTheLeasesIsACauseOnlyWhileAServiceWaits) {
-  *status_.add_findings() = make_warning(finding::lease_wait, {}, "waiting for the leases");
+  *status_.add_findings() = make_warning(finding::lease_wait, {.node = "n1"}, "waiting for the leases");
   EXPECT_TRUE(assess_health(status_).problems.empty());
   status_.mutable_groups(0)->set_state_text("PartialOnline");
   warn(&status_, warning::group_partly_online, {.group = "db"}, "only partly online");
