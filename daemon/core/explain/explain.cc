@@ -15,6 +15,7 @@
 #include "model/properties/property.h"
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"
+#include "model/schema/shown_state.h"
 #include "model/state/disks.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
@@ -53,13 +54,12 @@ void say_why_not_online(const ClusterContext& around, const std::string& resourc
                         google::protobuf::RepeatedPtrField<std::string>* because) {
   const Tree& tree = around.tree;
   const Tree::Key& key = tree.key(resource_path(resource));
-  const auto state = effective_resource_state(tree, around.members, resource);
+  const auto [state, message] = shown_resource(tree, around.members, resource);
   if (state == ResourceState::online) return;
   const std::string name = "resource '" + resource + "'";
   const auto group = failover::read_group(tree, key.get(resource::Group));
   if (auto question = disk_question(tree, resource); !question.empty()) *because->Add() = question;
-  if (const auto message = key.get(resource::Message);
-      !message.empty() && key.get(resource::StateGeneration) == group.generation)
+  if (!message.empty())
     *because->Add() =
         fmt::format("{} is {} on '{}': {}", name, to_string(state), node_name(tree, group.owner), message);
   if (!wanted_online(tree, resource)) {
@@ -79,7 +79,7 @@ void say_why_not_online(const ClusterContext& around, const std::string& resourc
   for (const auto& dependency : key.get(resource::Dependencies)) {
     std::string missing;
     for (const auto& provider : failover::alternatives(dependency)) {
-      const auto its = effective_resource_state(tree, around.members, provider);
+      const auto its = shown_resource(tree, around.members, provider).state;
       if (its == ResourceState::online) {
         missing.clear();
         break;
@@ -202,11 +202,11 @@ Result<api::Explanation> explain(const ClusterContext& around, const api::WhyReq
   const auto resources = tree.resources_of(group);
   bool online;
   if (resource.empty()) {
-    const auto state = effective_group_state(tree, around.members, group);
+    const auto state = shown_group_state(tree, around.members, group, resources);
     out.set_state(std::string(to_string(state)));
     online = state == GroupState::online;
   } else {
-    const auto state = effective_resource_state(tree, around.members, resource);
+    const auto state = shown_resource(tree, around.members, resource).state;
     out.set_state(std::string(to_string(state)));
     online = state == ResourceState::online;
   }

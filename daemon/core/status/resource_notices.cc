@@ -1,9 +1,11 @@
 #include "core/status/resource_notices.h"
 
 #include "base/text/shell_word.h"
+#include "core/failover/placement/node_failures.h"
 #include "model/codes/codes.h"
 #include "model/codes/released_text.h"
 #include "model/health/problem_kinds.h"
+#include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
@@ -54,7 +56,22 @@ void add_readiness_notes(const Tree& tree, NodeId node, api::Status* status) {
                fmt::format("node '{}', resource '{}': ", name, resource), note);
 }
 
-void warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string& group,
+void add_outage(const Tree& tree, const api::GroupStatus& group, api::Status* status) {
+  const NodeFailure outage = present_outage(tree, group.name());
+  const bool runs = group.state() == static_cast<int32_t>(GroupState::online);
+  // The group was Failed before a failover, even if that was its first failure.
+  const bool fails_over = outage.phase == OutagePhase::first_failure && !runs &&
+                          group.owner_cause() == owner_cause::resource &&
+                          group.owner() != node_name(tree, outage.node);
+  if (outage.phase != OutagePhase::down && !fails_over) return;
+  *status->add_findings() =
+      make_warning(finding::service_failing, {.group = group.name()},
+                   fmt::format("group '{}' has not run for {} s since {}", group.name(),
+                               proven_after.ms() / 1000, outage.cause),
+                   "Show the details with: holdfast why group " + shell_word(group.name()));
+}
+
+bool warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string& group,
                            const std::vector<std::string>& resources, api::Status* status) {
   for (const auto& name : resources) {
     const ResourceState state = resource_state(tree, name, members);
@@ -63,6 +80,7 @@ void warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string&
     const auto block = [&](const std::string& cause, std::string next) {
       warn(status, warning::group_offline, {.group = group},
            fmt::format("group '{}' is stopped{}", group, cause), std::move(next));
+      return true;
     };
     if (state == ResourceState::online_pending &&
         !published_value(published, published_name::unreachable).empty())
@@ -80,6 +98,7 @@ void warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string&
       if (const std::string command = leave_maintenance_command(tree, name); !command.empty())
         return block(", and in maintenance: " + waiting, "To start it after the update, run: " + command);
   }
+  return false;
 }
 
 std::string leave_maintenance_command(const Tree& tree, const std::string& resource) {

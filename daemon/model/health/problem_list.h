@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,10 +13,11 @@ namespace holdfast::core {
 
 bool is_member(const api::NodeStatus& node);
 bool is_seen_from_member(const api::Status& status);
-// Returns the resource that a readiness problem concerns, or an empty string. Every release names it only in
-// the text if the problem does not affect the placement, such as a missing directory that a checkpoint may
-// restore.
+// Returns the resource that a readiness problem concerns, or an empty string. That includes a problem that
+// does not affect the placement, such as a missing directory that a checkpoint may restore.
 std::string resource_of(const api::ReadinessProblem& problem);
+bool is_silent(const api::ResourceStatus& disk);
+std::string silent_disk_text(const std::string& disk);
 // Returns "a", "a and b" or "a, b, c and 2 more".
 std::string some_names(const std::vector<std::string>& names);
 
@@ -48,11 +50,23 @@ class ProblemList {
   void add_readiness_problems(const api::Status& status);
   void add_networks(const api::Status& status);
   void link_effects(const api::Status& status);
+  void merge_storage_problems(const api::Status& status);
+  void merge_network_problems(const api::Status& status);
+  void merge(const HealthProblem* effect, HealthProblem* cause);
+  HealthProblem* shown_cause_of(HealthProblem* problem) const;
+
+  struct Unready {
+    std::string node;
+    const api::ResourceStatus* resource;
+    HealthProblem* problem;
+  };
 
   std::deque<HealthProblem> problems_;
   std::map<std::string, HealthProblem*> by_text_;
   Index by_group_, by_node_;
   std::map<const HealthProblem*, HealthProblem*> cause_of_;
+  std::set<const HealthProblem*> merged_;  // These are details of their cause, even if they have services.
+  std::vector<Unready> unready_;
   std::map<std::string, std::string> service_of_group_;
   std::map<std::string, const api::ResourceStatus*> resources_;
 };
