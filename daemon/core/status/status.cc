@@ -282,7 +282,10 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
       if (const auto awaited =
               failover::awaited_group(tree, failover::read_group(tree, name), members, {}, UINT64_MAX - 1);
           !awaited.empty()) {
-        out->set_reason(fmt::format("waiting for group '{}' (Dependencies)", awaited));
+        out->set_reason(
+            failover::Hindrance{failover::Hindrance::Kind::dependency, awaited,
+                                std::string(to_string(derive_group_state(tree, awaited, members)))}
+                .text());
         out->clear_reason_time_ms();
       }
     if (relations.contains(name)) fill_relations(tree, related, out, status);

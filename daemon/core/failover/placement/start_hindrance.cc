@@ -58,12 +58,16 @@ std::optional<Hindrance> hindrance_of_owner(const ClusterContext& now, const fai
 
 std::optional<Hindrance> lasting_hindrance(const Tree& tree, const std::string& group, NodeSet members,
                                            uint64_t wall_ms) {
+  return lasting_hindrance(Situation({tree, members, wall_ms}), group);
+}
+
+std::optional<Hindrance> lasting_hindrance(const Situation& now, const std::string& group) {
   using Visit = failover::Conditions::Visit;
+  const Tree& tree = now.tree;
   const Tree::Key& key = tree.key(group_path(group));
   if (!failover::has_relations(key) && key.find(group::AntiAffinityClassNames) == nullptr)
     return std::nullopt;
-  const Situation now({tree, members, wall_ms});
-  failover::RelationState state(tree, now.relations(), members, wall_ms);
+  failover::RelationState state(tree, now.relations(), now.members, now.wall_ms);
   std::optional<Hindrance> found;
   const bool lasts = now.conditions().walk_required(group, [&](const std::string& name) {
     if (name != group && failover::is_parallel(tree, name)) return Visit::skip;
@@ -74,7 +78,7 @@ std::optional<Hindrance> lasting_hindrance(const Tree& tree, const std::string& 
       return Visit::stop;
     }
     const failover::GroupFacts facts = failover::read_group(tree, name);
-    if (!members.contains(facts.owner) || facts.moving()) return Visit::skip;
+    if (!now.members.contains(facts.owner) || facts.moving()) return Visit::skip;
     found = ban_everywhere(now, facts);
     return found ? Visit::stop : state.stop_cause(name) ? Visit::descend : Visit::skip;
   });
@@ -91,7 +95,7 @@ std::optional<Hindrance> start_hindrance(const Situation& now, const std::string
   if (auto found = maintenance_of(now, facts)) return found;
   if (auto found = hindrance_of_owner(now, facts)) return found;
   if (!failover::is_stopped(tree, resources, now.members)) return std::nullopt;
-  if (auto found = lasting_hindrance(tree, group, now.members, now.wall_ms)) return found;
+  if (auto found = lasting_hindrance(now, group)) return found;
   if (failover::has_relations(tree.key(group_path(group))) && now.conditions().of(group).should_run()) {
     failover::RelationState state(tree, now.relations(), now.members, now.wall_ms);
     if (auto found = state.start_hindrance(group)) {
@@ -124,8 +128,7 @@ std::optional<Hindrance> awaited_on(const Situation& now, const failover::GroupF
       const failover::GroupCondition& condition = now.conditions().of(name);
       found = Hindrance{kind, name, "", "",
                         condition.down || condition.serves || maintenance_of(now, other) ||
-                            now.conditions().required_down(name) ||
-                            lasting_hindrance(now.tree, name, now.members, now.wall_ms)};
+                            now.conditions().required_down(name) || lasting_hindrance(now, name)};
     }
   };
   check(Kind::required, now.tree.get(group_path(group.name), group::Requires));

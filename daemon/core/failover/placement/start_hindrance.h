@@ -12,6 +12,8 @@ namespace holdfast::core {
 // returns. Without `wall_ms`, all timed vetoes count as expired.
 std::optional<failover::Hindrance> lasting_hindrance(const Tree& tree, const std::string& group,
                                                      NodeSet members, uint64_t wall_ms = UINT64_MAX - 1);
+// This form reads all groups only once for each situation.
+std::optional<failover::Hindrance> lasting_hindrance(const Situation& now, const std::string& group);
 
 // Returns the first reason why the group, or a part of it, does not start on its owner now.
 std::optional<failover::Hindrance> start_hindrance(const Situation& now, const std::string& group);
