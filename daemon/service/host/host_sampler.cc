@@ -18,6 +18,8 @@ namespace {
 
 // The kernel does not announce every change, for example that of a routing rule.
 constexpr Duration sample_reuse_max = Duration::seconds(30);
+// The kernel knows nothing of a disk with an iscsi:// URL, so only the preflight notices its loss.
+constexpr Duration url_check_interval = Duration::seconds(20);
 
 }  // namespace
 
@@ -28,8 +30,12 @@ HostSampler::Sample HostSampler::sample(const core::Tree& tree, Sequence sequenc
   if (is_outdated) {
     sequence_ = sequence;
     expires_ = uptime_now() + sample_reuse_max;
-    has_disks_ =
-        !core::failover::resources_with(tree, core::resource::Type, core::physical_disk::type_name).empty();
+    const auto disks =
+        core::failover::resources_with(tree, core::resource::Type, core::physical_disk::type_name);
+    has_disks_ = !disks.empty();
+    has_url_disks_ = std::ranges::any_of(disks, [&](const std::string& name) {
+      return is_lun_url(tree.get(core::parameters_path(name), core::physical_disk::Device));
+    });
     has_units_ =
         !core::failover::resources_with(tree, core::resource::Type, core::systemd_unit::type_name).empty();
     last_.versions = core::group_versions(tree);
@@ -42,6 +48,7 @@ HostSampler::Sample HostSampler::sample(const core::Tree& tree, Sequence sequenc
   }
   if (is_outdated || has_disks_) last_.unreachable = out_of_reach(tree);
   Sample out = last_;
+  if (has_url_disks_) out.fingerprint += static_cast<uint64_t>(uptime_now().ns / url_check_interval.ns);
   // A package can start a unit, or add and remove the files that it needs.
   if (has_units_) out.fingerprint += static_cast<uint64_t>(packages::last_change().ns);
   if (stored_files_ != 0) out.fingerprint += stored_files_ + checkpoint_key_fingerprint(config.tls_dir);

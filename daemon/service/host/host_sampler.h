@@ -38,7 +38,7 @@ class HostSampler {
   std::unique_ptr<netaddr::Watcher> network_;
   Sample last_;
   Sequence sequence_;
-  bool has_disks_ = false, has_units_ = false;
+  bool has_disks_ = false, has_url_disks_ = false, has_units_ = false;
   uint64_t stored_files_ = 0;  // resources with checkpointed files
   Instant expires_;
   std::optional<core::Tree> replica_;  // until the node has the database
