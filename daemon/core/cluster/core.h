@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "core/api/api_handler.h"
 #include "core/checkpoint/checkpoint_manager.h"
-#include "core/cluster/api_handler.h"
 #include "core/cluster/event.h"
 #include "core/cluster/lease_enforcement.h"
 #include "core/cluster/live_reports.h"

@@ -58,6 +58,9 @@ class ApiHandler {
   void close(const std::string& why, bool ended);
 
  private:
+  // The conflicting update may never commit, for example after a regroup.
+  static constexpr Duration conflict_pause = Duration::milliseconds(100);
+
   // A command that is not committed yet.
   struct Call {
     uint64_t client = 0;
