@@ -181,8 +181,11 @@ Result<NodeSet> named(const Tree& tree, const google::protobuf::RepeatedPtrField
   return out;
 }
 
-// A change voids the evidence of the nodes, but they would have checked it by the time of a failure.
-void add_outages(const ClusterContext& before, NodeSet lost, bool is_changed, api::Forecast* out) {
+// Returns a warning for each outage, by group. A change voids the evidence of the nodes, but they would have
+// checked it by the time of a failure.
+std::map<std::string, std::string> add_outages(const ClusterContext& before, NodeSet lost, bool is_changed,
+                                               api::Forecast* out) {
+  std::map<std::string, std::string> warnings;
   for (const auto& [group, takeover] : Takeovers(before).after(lost, Departure::failure)) {
     const auto& risk = takeover.risk;
     const bool is_unchecked = risk && risk->certainty == Risk::Certainty::unchecked;
@@ -192,11 +195,11 @@ void add_outages(const ClusterContext& before, NodeSet lost, bool is_changed, ap
     outage.set_group(group);
     outage.set_cause(risk->text);
     outage.set_is_being_checked(is_unchecked);
-    if (!risk->is_of_quorum)
-      out->add_warnings(fmt::format("group '{}' would {}: {}", group,
-                                    risk->certainty == Risk::Certainty::known ? "stay offline" : "be at risk",
-                                    risk->text));
+    warnings[group] =
+        fmt::format("group '{}' would {}: {}", group,
+                    risk->certainty == Risk::Certainty::known ? "stay offline" : "be at risk", risk->text);
   }
+  return warnings;
 }
 
 void add_loss_of_quorum(const Tree& tree, api::Forecast* out) {
@@ -233,8 +236,9 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
   if (starts_node) before.live = {};
   const bool keeps_quorum = keeps_majority(around.tree, gone - back, back - around.members) &&
                             (starts_node || lost.empty() || !quorum_risk(before, lost, Departure::failure));
+  std::map<std::string, std::string> warnings;
   if (!lost.empty() && !(starts_node && keeps_quorum && quorum_risk(before, lost, Departure::failure)))
-    add_outages(before, lost, starts_node || !supposed.commands().empty(), &out);
+    warnings = add_outages(before, lost, starts_node || !supposed.commands().empty(), &out);
   if (!keeps_quorum) {
     out.set_wall_time_ms(cluster.wall_time_ms());
     add_loss_of_quorum(around.tree, &out);
@@ -264,6 +268,7 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
     auto* move = out.add_moves();
     move->set_group(group);
     move->set_from(from.is_none() ? "" : node_name(now, from));
+    if (homeless) warnings.erase(group);  // Its row says so.
     move->set_to(homeless ? "" : node_name(now, to));
     move->set_reason(now.get(key, group::Reason));
     if (const auto time = lost.contains(from) && !homeless
@@ -271,6 +276,7 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
                               : std::nullopt)
       move->set_failover_ms(static_cast<uint32_t>(std::min<int64_t>(time->ms(), UINT32_MAX)));
   }
+  for (const auto& [group, warning] : warnings) out.add_warnings(warning);
   cluster.warn_of_interruptions(&out);
   return out;
 }

@@ -173,8 +173,9 @@ TEST(Refusals, Nodes) {
            "--drain)",
            NodeSet(3)},
           {Asked(C::NODE_PAUSE, "n1").with("Drain", "1"),
-           "Cannot pause node 'n1': no other node can take group 'web' (Start or resume another node, take "
-           "the group offline, or add --force to leave it in place)",
+           "Cannot pause node 'n1': no other node can take group 'web': node 'n2' is not a possible owner of "
+           "resource 'disk' and node 'n3' is down (Start or resume another node, or take the group offline. "
+           "To proceed without the service, add --force)",
            NodeSet(3)},
           {Asked(C::NODE_STOP, "n1"),
            "Cannot stop node 'n1': the node is the last running node (Stop the whole cluster with: holdfast "

@@ -201,7 +201,7 @@ TEST_F(RelatedGroups, WhyAndWhatIfNameTheRelation) {
   EXPECT_EQ(set("b", "ApartFrom", "a"), "");
   EXPECT_EQ(set("c", "Requires", "a"), "");
   EXPECT_THAT(what_if_fails("n1").warnings(),
-              ElementsAre(HasSubstr("'b' would stay offline: group 'a' has node 'n2' (ApartFrom)"),
+              ElementsAre(HasSubstr("'b' would stay offline: node 'n2' has group 'a' (ApartFrom)"),
                           HasSubstr("'c' would restart: the required group 'a'")));
   EXPECT_EQ(why("b").nodes(0).why(), "has group 'a' (ApartFrom)");
   must(Asked(C::GROUP_OFFLINE, "a"));

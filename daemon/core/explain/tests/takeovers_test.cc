@@ -53,7 +53,7 @@ struct TakeoverTest : testing::Test {
   }
   void fail_on(const std::string& name, int node) {
     change(Edit().set(group_path(name), group::NodeFailures,
-                      {fmt::format("{}/{}", node, testing_cluster::wall_time_ms)}));
+                      std::vector<std::string>{fmt::format("{}/{}", node, testing_cluster::wall_time_ms)}));
   }
   ClusterContext context() const {
     return {.tree = tree, .members = members, .wall_ms = testing_cluster::wall_time_ms, .live = live};
@@ -150,8 +150,8 @@ TEST_F(TakeoverTest, AKnownProblemRefusesAndAPastFailureWarns) {
   for (const Asked& asked : {stop_n1, drain_n1})
     EXPECT_THAT(plan(asked)->warnings, ElementsAre(HasSubstr("node 'n2' has failed to run 'db'")));
   change(Edit()
-             .set("nodes/2", node::Unreachable, {"db"})
-             .set("nodes/2", node::ReadinessProblems, {"db/the program is missing"}));
+             .set("nodes/2", node::Unreachable, std::vector<std::string>{"db"})
+             .set("nodes/2", node::ReadinessProblems, std::vector<std::string>{"db/the program is missing"}));
   for (Asked asked : {stop_n1, drain_n1}) {
     EXPECT_THAT(refusal_of(asked),
                 HasSubstr("node 'n2' is not ready for resource 'db': the program is missing"));

@@ -150,6 +150,7 @@ TEST(NamedCommands, WhatForceIsAdvisedForTakesIt) {
       {"remove_relations_to_group", {"group delete"}},
       {"check_required_groups", {"group online"}},
       {"node_confirm_off", {"node maintenance"}},
+      {"accept_risk", {"node pause", "node stop"}},
       {"plan_drain", {"node pause", "node stop"}},
       {"check_all_nodes_up", {"network set", "network remove"}}};
   // They carry orders that are none of their own.

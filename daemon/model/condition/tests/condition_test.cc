@@ -28,7 +28,8 @@ Tree tree_with(const std::vector<Setting>& settings) {
     edit.set(path, "Group", name).set(path, "Type", std::string("generic-program"));
     edit.set(path, "State", uint64_t{2}).set(path, "StateGeneration", uint64_t{1});
   }
-  edit.set("groups/app", group::Requires, {"db"}).set(db, group::Requires, {"base"});
+  edit.set("groups/app", group::Requires, std::vector<std::string>{"db"})
+      .set(db, group::Requires, std::vector<std::string>{"base"});
   for (const auto& [key, name, value] : settings) edit.set(key, name, value);
   Tree tree;
   tree.apply(edit.done(), Sequence{1});
@@ -39,33 +40,49 @@ TEST(ResourceCondition, FollowsTheTable) {
   struct Row {
     const char* name;
     std::vector<Setting> settings;
-    Run run;
+    failover::Run run;
     bool fails_group, is_interrupted;
   };
   const Setting fails{server, "State", failed};
   for (const Row& row : std::vector<Row>{
-           {"online", {}, Run::online, false, false},
-           {"offline", {{server, "State", offline}}, Run::offline, false, false},
-           {"first start", {{server, "State", starting}}, Run::starting, false, false},
-           {"restart", {{server, "State", starting}, {server, "Restarts", 1}}, Run::starting, false, true},
-           {"stop", {{server, "State", stopping}}, Run::stopping, false, true},
-           {"earlier owner", {{db, "Generation", 2}}, Run::offline, false, false},
-           {"lost owner", {{db, "Owner", 3}}, Run::offline, false, false},
-           {"failure", {fails}, Run::failed_with_group, true, true},
-           {"RestartAction 0", {fails, {server, "RestartAction", 0}}, Run::failed_in_place, false, true},
-           {"RestartAction 1", {fails, {server, "RestartAction", 1}}, Run::failed_in_place, false, true},
+           {"online", {}, failover::Run::online, false, false},
+           {"offline", {{server, "State", offline}}, failover::Run::offline, false, false},
+           {"first start", {{server, "State", starting}}, failover::Run::starting, false, false},
+           {"restart",
+            {{server, "State", starting}, {server, "Restarts", 1}},
+            failover::Run::starting,
+            false,
+            true},
+           {"stop", {{server, "State", stopping}}, failover::Run::stopping, false, true},
+           {"earlier owner", {{db, "Generation", 2}}, failover::Run::offline, false, false},
+           {"lost owner", {{db, "Owner", 3}}, failover::Run::offline, false, false},
+           {"failure", {fails}, failover::Run::failed_with_group, true, true},
+           {"RestartAction 0",
+            {fails, {server, "RestartAction", 0}},
+            failover::Run::failed_in_place,
+            false,
+            true},
+           {"RestartAction 1",
+            {fails, {server, "RestartAction", 1}},
+            failover::Run::failed_in_place,
+            false,
+            true},
            {"RestartAction 1 after a move",
             {fails, {server, "RestartAction", 1}, {db, "ReturnTo", 2}, {db, "ReturnGeneration", 1}},
-            Run::failed_with_group,
+            failover::Run::failed_with_group,
             false,
             true},
            {"restart command",
             {fails, {server, "RestartRequest", 7}, {server, "RestartGeneration", 1}},
-            Run::failed_in_place,
+            failover::Run::failed_in_place,
             true,
             true},
-           {"new resource", {fails, {server, "Unproven", 1}}, Run::failed_in_place, false, false},
-           {"maintenance", {fails, {server, "Maintenance", 1}}, Run::failed_with_group, true, false}}) {
+           {"new resource", {fails, {server, "Unproven", 1}}, failover::Run::failed_in_place, false, false},
+           {"maintenance",
+            {fails, {server, "Maintenance", 1}},
+            failover::Run::failed_with_group,
+            true,
+            false}}) {
     const Tree tree = tree_with(row.settings);
     const ResourceCondition found = condition_of(tree, read_group(tree, "db"), "db", both);
     EXPECT_EQ(std::tuple(found.run, found.fails_group(), found.is_interrupted()),
