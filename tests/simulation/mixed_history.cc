@@ -362,7 +362,9 @@ class MixedHistory final : public Driver {
 
     const uint64_t client = world_.next_client();
     pending_[client] = {*parsed, truthful_.record(node), node, stopped};
-    if (!world_.act(fmt::format("command {} {} wait", node, words))) pending_.erase(client);
+    if (!world_.act(fmt::format("command {} {} {}", node, words,
+                                is_in("holds", script_.equipment) ? "hold" : "wait")))
+      pending_.erase(client);
     if (awaits_answer)
       run_until([&] { return !is_pending(client); }, reaction_max, Duration::milliseconds(20));
   }

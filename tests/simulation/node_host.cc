@@ -445,12 +445,14 @@ void NodeHost::check_readiness_soon() {
       if (tree.exists(core::resource_path(name)) && !machine_.runs(name))
         results.readiness_problems.push_back({name, "a file is missing"});
     const core::Tree::Key& own = tree.key(core::node_path(core()->config().self));
-    if (results.unchecked_nodes.contains(core()->config().self) ||
-        own.get(core::node::Unreachable) != core::names_of(results.readiness_problems))
-      check_readiness_soon();
-    if (!machine_.has_uplink && results.unchecked_nodes.contains(core()->config().self))
-      report_working_addresses();
-    deliver(std::move(results));
+    const bool is_unchecked = results.unchecked_nodes.contains(core()->config().self);
+    const bool has_news = own.get(core::node::Unreachable) != core::names_of(results.readiness_problems);
+    if (is_unchecked || has_news) check_readiness_soon();
+    if (is_unchecked && !machine_.has_uplink) report_working_addresses();
+    // Other results would change nothing, and only cost time.
+    if (std::exchange(unchecked_nodes_, results.unchecked_nodes) != results.unchecked_nodes || is_unchecked ||
+        has_news)
+      deliver(std::move(results));
   });
 }
 

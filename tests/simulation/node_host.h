@@ -204,6 +204,7 @@ class NodeHost final : public Endpoint,
   bool stepping_ = false, timer_due_ = false, dead_ = false;
   Instant deadline_ = Instant::infinite(), scheduled_ = Instant::infinite();
   int orders_left_ = -1, wait_orders_ = -1;
+  NodeSet unchecked_nodes_;       // at the last readiness check
   uint64_t checked_process_ = 0;  // equals `process_` while a readiness check is scheduled
   std::function<void()> then_;
 };

@@ -39,7 +39,10 @@ bool PromisedRule::runs(const std::string& service) const {
 
 bool PromisedRule::is_unseen(const Services::Resource& resource, int node) const {
   const Machine& machine = world_.machine(node);
-  return node != victim_ && machine.cannot_start.contains(resource.name) && !machine.has_preflight &&
+  // The answering node cannot know that the wall clock of another node still obeys a veto.
+  if (resource.has_timed_veto && services_.wall_clock_spread() > Duration::seconds(60)) return true;
+  return node != victim_ && machine.cannot_start.contains(resource.name) &&
+         (!machine.has_preflight || machine.runs(resource.name)) &&
          !failed_starts_.contains({node, resource.name});
 }
 
@@ -101,6 +104,9 @@ void PromisedRule::record(int victim) {
     const api::Explanation& why = answer->explanation();
     const auto survives = [&](const auto& entry) { return survives_in(entry.second, service.name); };
     const bool is_protected = service.state == core::ServiceState::is_protected;
+    // The other states say nothing about a takeover.
+    const bool is_comparable = is_protected || service.state == core::ServiceState::not_protected ||
+                               (service.state == core::ServiceState::maintenance && !service.owner.empty());
     const std::map<std::string, bool> answers{
         {"status", is_protected},
         {"why", has_ready_standby(why)},
@@ -109,7 +115,7 @@ void PromisedRule::record(int victim) {
     Promise& promise = promises_[service.name];
     for (const auto& [source, says_yes] : answers) {
       if (says_yes) promise.sources.insert(source);
-      if (says_yes != is_protected)
+      if (says_yes != is_protected && is_comparable)
         report_(fmt::format("Promised: {} {} the status", source,
                             says_yes ? "promises more than" : "promises less than"),
                 fmt::format("{} is {}: {}; {}", service.name, words_of(service.state), service.cause,
@@ -134,7 +140,7 @@ void PromisedRule::check() {
   for (const auto& [service, promise] : std::exchange(promises_, {})) {
     if (promise.loses_owner) {
       ++(promise.sources.empty() ? counts.refused : counts.promised);
-      counts.false_alarms += promise.sources.empty() && runs(service) ? 1 : 0;
+      if (promise.sources.empty() && runs(service)) ++counts.false_alarms;
     }
     for (const auto& source : runs(service) ? std::set<std::string>() : promise.sources)
       report_(fmt::format("Promised: {} says that a service survives, but it stays down", source),

@@ -43,8 +43,9 @@ Result<Script> parse_script(const std::string& text) {
       script.nodes > 64)
     return fail(ErrorCode::invalid_argument,
                 "Cannot read the script: its first step is not 'world SEED NODES'");
-  constexpr std::string_view known[] = {"random-hardware", "nvme",  "clients",   "watchdogs",
-                                        "administrator",   "model", "witnesses", "preflight"};
+  constexpr std::string_view known[] = {"random-hardware", "nvme",          "clients",
+                                        "watchdogs",       "administrator", "model",
+                                        "witnesses",       "preflight",     "holds"};
   while (words >> word) {
     if (!is_in(word, known))
       return fail(ErrorCode::invalid_argument,

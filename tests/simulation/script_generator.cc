@@ -125,6 +125,7 @@ class Generator {
     if (!has("model") && !has("administrator") && script_.seed % 3 != 0)
       script_.equipment.insert("witnesses");
     if (script_.seed % 4 == 0) script_.equipment.insert("preflight");
+    if (script_.seed % 5 == 0) script_.equipment.insert("holds");
     world_ = world_of(script_);
   }
 
