@@ -36,7 +36,7 @@ def test_a_forecast_comes_true(three):
         first = next(n for n in rest if n is not locker).cli("events").stdout
     assert "was not heard" in first, told
     assert {"detection", "arbitration", "recovery", "placement"} <= {step["name"] for step in told["steps"]}, told
-    assert reasons(rest[0], "web")[owner] == {"node": owner, "can": False, "why": "is down"}
+    assert reasons(rest[0], "web")[owner] == {"node": owner, "can": False, "why": "is down", "problem": "is down"}
     three.node(owner).power_on()
     three.wait_members(three.nodes, 40)
 

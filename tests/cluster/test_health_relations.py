@@ -26,7 +26,7 @@ def test_the_health_predicts_the_loss_of_a_node():
         first.cli("group", "offline", "cache@n2")
         first.cli("cluster", "maintenance", "resource:excused")
         safe, unsafe = ("strong", "needs-far"), ("chained", "needs-weak", "needs-excused", "needs-cache")
-        assert {state_of(first, name) for name in safe} == {"protected"}
+        wait_for("the standby has been checked", lambda: {state_of(first, name) for name in safe} == {"protected"})
         assert {name: state_of(first, name) for name in unsafe} == dict.fromkeys(unsafe, "not-protected")
 
         first.power_loss()
