@@ -80,3 +80,17 @@ def test_the_last_instance_keeps_its_node():
         n1.cli("group", "offline", "cache@n1")
         assert "only node 'n2' runs an instance of group 'cache'" in n1.cli("node", "stop", "n2", check=False).stderr
         assert "cache" not in n1.json("whatif", "--fail", "n2")["unchanged"]
+
+
+@pytest.mark.long
+def test_why_promises_no_early_retry_after_the_maintenance_of_a_leader():
+    with Cluster(2) as c:
+        n1 = c.nodes[0]
+        add(n1, "db")
+        add(n1, "app", "SameNodeAs=db", resource=["RestartThreshold=0"])
+        n1.cli("cluster", "maintenance", "group:db")
+        n1.cli("resource", "fail", "app")
+        wait_for("app has failed", lambda: "is retried in" in n1.cli("why", "group", "app").stdout)
+        n1.cli("cluster", "maintenance", "group:db", "--off")
+        why = n1.cli("why", "group", "app").stdout
+        assert "To retry it now, run: holdfast group online app" in why and "as soon as" not in why

@@ -38,7 +38,7 @@ AREAS = (
         f"daemon/core/{name}" for name in ("connectivity", "failover", "fencing", "log", "membership", "quorum", "update"))),
     # These areas do not reach 95 % and 85 %, because histories seldom send invalid input or get malformed answers. Their limits are
     # about two points below the measured values, and only detect a loss. Raise them when the coverage grows.
-    Area("requests", 87, 81, tuple(f"daemon/core/{name}" for name in ("checkpoint", "cluster", "commands", "explain", "status"))),
+    Area("requests", 87, 81, tuple(f"daemon/core/{name}" for name in ("checkpoint", "cluster", "reports", "commands", "waits", "explain", "status"))),
     Area("model", 84, 73, tuple(
         f"daemon/model/{name}" for name in ("database", "fencing", "lun", "mirror", "relations", "schema", "state", "configuration/rebuild.cc"))),
     Area("runtime", 85, 77, (

@@ -10,9 +10,9 @@
 #include "base/ids.h"
 #include "base/time/time.h"
 #include "core/commands/plan.h"
-#include "core/connectivity/readiness_report.h"
 #include "core/failover/executor/local_monitors.h"  // MonitorStarted, MonitorDied, LeftSwept
 #include "core/quorum/lun_op.h"
+#include "core/reports/readiness_report.h"
 #include "model/database/access.h"
 #include "model/fencing/fence_device.h"
 #include "model/lun/files.h"

@@ -13,8 +13,8 @@
 
 #include "base/error.h"
 #include "base/ids.h"
-#include "core/commands/wait.h"
 #include "core/failover/placement/situation.h"
+#include "core/waits/wait.h"
 #include "model/database/tree.h"
 #include "model/state/load.h"
 #include "proto/api.pb.h"

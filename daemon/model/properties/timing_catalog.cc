@@ -136,7 +136,7 @@ constexpr FixedTime fixed[] = {
   {"failback_settled_after", failback_settled_after, "How long a returned node must stay up before a failback", "daemon/core/failover/placement/admission.cc"},
   {"failback_recheck_after", failback_recheck_after, "Delay before an unhealthy failback target is checked again", "daemon/core/failover/placement/admission.cc"},
   {"proven_after", proven_after, "A new, restarted or moved resource must be online for this time before the ordinary failure policy applies", "daemon/core/failover/executor/executor_supervision.cc"},
-  {"start_confirmed_after", start_confirmed_after, "A command that starts resources succeeds only if they stay online for this time", "daemon/core/api/api_waits.cc"},
+  {"start_confirmed_after", start_confirmed_after, "A command that starts resources succeeds only if they stay online for this time", "daemon/core/cluster/api_waits.cc"},
   {"first_retry_after", first_retry_after, "First pause before a failed group is retried, if RetryPeriodOnFailure is unset", "daemon/model/state/retries.cc"},
   {"outage_ends_after", outage_ends_after, "A group that has failed must run for this time before its retries start from the beginning", "daemon/core/failover/executor/executor_supervision.cc"},
   {"departures_period", departures_period, "Period in which QuarantineThreshold counts unexpected departures", "daemon/core/failover/scheduler/node_records.cc"},

@@ -1,5 +1,5 @@
 // Tests when a move has held, for a move without ReturnTo unless a test sets it.
-#include "core/commands/hold.h"
+#include "core/waits/hold.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

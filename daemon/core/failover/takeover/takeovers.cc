@@ -196,7 +196,7 @@ NodeSet Takeovers::Loss::first_choices(const std::string& name, const PlacementQ
   return choices;
 }
 
-// How often the group could go on to another node after a failed start. The next node of a group that shares
+// How often the group could fail over to another node after a failed start. The next node of a group that shares
 // or avoids nodes depends on other groups, so such a group must start at its first choice.
 uint64_t Takeovers::Loss::failovers_left(const GroupFacts& group) const {
   const failover::GroupLinks& links = now_.relations().of(group.name);

@@ -1,14 +1,14 @@
-#include "core/api/api_handler.h"
+#include "core/cluster/api_handler.h"
 
 #include <algorithm>
 
 #include "base/text/utf8.h"
 #include "base/version.h"
 #include "core/cluster/core.h"
-#include "core/commands/wait.h"
 #include "core/explain/forecast.h"
 #include "core/status/protection_status.h"
 #include "core/status/status.h"
+#include "core/waits/wait.h"
 #include "model/configuration/deleted_objects.h"
 #include "model/database/refusal.h"
 #include "model/properties/fields.h"

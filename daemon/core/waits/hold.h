@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/time/time.h"
-#include "core/commands/wait.h"
+#include "core/waits/wait.h"
 
 namespace holdfast::core {
 

@@ -1,4 +1,4 @@
-#include "core/commands/wait.h"
+#include "core/waits/wait.h"
 
 #include "base/disk_identity.h"
 #include "base/mirror_record.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "base/text/shell_word.h"
-#include "core/api/api_handler.h"
+#include "core/cluster/api_handler.h"
 #include "core/cluster/core.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"

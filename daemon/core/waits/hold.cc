@@ -1,4 +1,4 @@
-#include "core/commands/hold.h"
+#include "core/waits/hold.h"
 
 #include <algorithm>
 #include <set>

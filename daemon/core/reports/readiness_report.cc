@@ -1,4 +1,4 @@
-#include "core/connectivity/readiness_report.h"
+#include "core/reports/readiness_report.h"
 
 #include <utility>
 

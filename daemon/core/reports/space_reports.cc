@@ -1,4 +1,4 @@
-#include "core/cluster/space_reports.h"
+#include "core/reports/space_reports.h"
 
 #include "model/properties/fields.h"
 

@@ -1,4 +1,4 @@
-#include "core/cluster/live_reports.h"
+#include "core/reports/live_reports.h"
 
 #include <algorithm>
 

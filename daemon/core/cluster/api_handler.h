@@ -12,10 +12,10 @@
 
 #include "core/cluster/event.h"
 #include "core/cluster/output.h"
-#include "core/commands/hold.h"
 #include "core/commands/plan.h"
 #include "core/explain/explain.h"
 #include "core/failover/placement/situation.h"
+#include "core/waits/hold.h"
 #include "model/database/access.h"
 #include "model/state/load.h"
 
