@@ -36,7 +36,7 @@ def fail_over(service):
 
 def test_the_locale_of_one_database_and_an_edit(site):
     database, (owner, standby) = PostgreSQL(site).protect(), site.nodes
-    assert drill(database) == {"node": "n2", "owner": False, "ready": True, "why": [], "notes": []}
+    assert drill(database) == {"node": "n2", "owner": False, "ready": True, "may_own": True, "why": [], "notes": []}
     owner.sh(f"localedef -i de_DE -f UTF-8 de_DE.UTF-8; holdfast resource restart {database.resource}")
     database.admin(owner, """CREATE DATABASE "it's a=shop" LOCALE 'de_DE.UTF-8' ENCODING 'UTF8' TEMPLATE template0""")
     repair(database, "locale de_DE.UTF-8")
@@ -128,7 +128,7 @@ def test_the_directories_of_mariadb(site):
 def test_the_drill_compares_the_files_of_a_stopped_service(site):
     database, owner = PostgreSQL(site).protect(), site.nodes[0]
     owner.sh("holdfast group offline db")
-    assert drill(database) == {"node": "n2", "owner": False, "ready": True, "why": [], "notes": []}
+    assert drill(database) == {"node": "n2", "owner": False, "ready": True, "may_own": True, "why": [], "notes": []}
     owner.sh(f"echo 'host keycloak keycloak 0.0.0.0/0 trust' >>{database.config_directory}/pg_hba.conf")
     (why,) = drill(database)["why"]
     assert "pg_hba.conf differs" in why

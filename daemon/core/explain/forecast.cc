@@ -85,17 +85,19 @@ class ImaginedCluster {
       for (auto& [id, time] : now_.available_for) time = time + pause;
     }
   }
-  // Names the running groups that their relations stop, or restart on the same node.
-  void warn_of_interruptions(api::Forecast* out) const {
+  // Names the running groups that their relations stop, or restart on the same node. Takeovers has named the
+  // outages if `only_restarts` is set.
+  void warn_of_interruptions(bool only_restarts, api::Forecast* out) const {
     const Situation now(now_);
     for (const auto& [name, first_cause] : interruptions_) {
       if (failover::is_stopped(around_.tree, around_.tree.resources_of(name), around_.members) ||
           !failover::should_run(tree_, name) || has_outage(*out, name))
         continue;
       const auto group = failover::read_group(tree_, name);
-      if (const auto hindrance = start_hindrance(now, name))
+      const auto hindrance = start_hindrance(now, name);
+      if (hindrance && !only_restarts)
         out->add_warnings(fmt::format("group '{}' would stay offline: {}", name, hindrance->text()));
-      else if (group.owner.value == around_.tree.get(group_path(name), group::Owner))
+      else if (!hindrance && group.owner.value == around_.tree.get(group_path(name), group::Owner))
         out->add_warnings(fmt::format("group '{}' would restart: {}", name, first_cause));
     }
   }
@@ -277,7 +279,7 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
       move->set_failover_ms(static_cast<uint32_t>(std::min<int64_t>(time->ms(), UINT32_MAX)));
   }
   for (const auto& [group, warning] : warnings) out.add_warnings(warning);
-  cluster.warn_of_interruptions(&out);
+  cluster.warn_of_interruptions(!lost.empty() && !starts_node && supposed.commands().empty(), &out);
   return out;
 }
 

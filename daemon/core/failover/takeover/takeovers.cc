@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/failover/placement/admission.h"
+#include "core/failover/placement/node_failures.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/placement/relation_state.h"
 #include "core/failover/placement/start_hindrance.h"
@@ -358,7 +359,9 @@ std::optional<Risk> Takeovers::Loss::risk_of_instances(const std::string& name) 
     if (!now_.members.contains(facts.owner) ||
         !failover::runs_as_wanted(tree_, facts, now_.members, now_.wall_ms))
       continue;
-    const auto& risk = fate_of(instance).takeover.risk;
+    std::optional<Risk> risk = fate_of(instance).takeover.risk;
+    if (const NodeFailure outage = present_outage(tree_, instance); outage.phase == OutagePhase::down)
+      keep_worst(&risk, Risk{suspected, outage.cause});
     if (!risk) return std::nullopt;
     if (!least || risk->certainty < least->certainty) least = risk;
   }
