@@ -49,6 +49,7 @@ def test_a_second_failed_move_does_not_hide_the_first():
         for target, state in ("n2", "protected"), ("n3", "not-protected"):
             first.cli("group", "move", "app", target, check=False, hold=False)
             wait_for("the group has returned", lambda: cluster.owner_of("app", first) == "n1" and "protected" in state_of(first, "app"), 60)
+            wait_for("the standbys have been checked", lambda: "being checked" not in first.cli("status").stdout)
             assert state_of(first, "app") == state
 
 

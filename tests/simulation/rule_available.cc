@@ -128,6 +128,13 @@ bool AvailableRule::has_failed_on(const Group& group, int node) const {
 
 bool AvailableRule::could_run(const Group& group, int node) const {
   if (!services_.permits(group, node) || services_.is_broken(group, node)) return false;
+  // A retry moves a unit only to a node without a readiness problem.
+  if (group.has_failed && node != group.owner && world_.machine(node).has_preflight &&
+      std::ranges::any_of(services_.groups(), [&](const auto& entry) {
+        return &services_.root(entry.second) == &services_.root(group) &&
+               services_.is_broken(entry.second, node);
+      }))
+    return false;
   // A program that works is not stopped for a second attempt on the same node, or for a last resort.
   const auto is_interrupted = [&](const auto& entry) {
     const Group& other = entry.second;

@@ -175,8 +175,8 @@ Status Planner::plan_drain(const NodeRecord& node, Departure how) {
   const auto found = Takeovers(context).after(NodeSet::of(node.id), how);
   std::vector<std::pair<std::string, Takeover>> takeovers(found.begin(), found.end());
   // The risk of a dependent is only an effect, so a refusal names its cause first.
-  std::ranges::stable_partition(
-      takeovers, [](const auto& entry) { return entry.second.moves && entry.second.to.is_none(); });
+  std::stable_partition(takeovers.begin(), takeovers.end(),
+                        [](const auto& entry) { return entry.second.moves && entry.second.to.is_none(); });
   for (const auto& [name, takeover] : takeovers) {
     const auto group = failover::read_group(tree_, name);
     const bool runs = failover::is_running(tree_, name, context_.members) ||

@@ -25,7 +25,7 @@ std::string place_text(const Tree& tree, NodeSet members, const std::string& nam
   const auto group = failover::read_group(tree, name);
   if (!group.exists) return fmt::format("group '{}' was deleted", name);
   if (group.moving()) return fmt::format("group '{}' is moving to {}", name, node_name(tree, group.move_to));
-  return fmt::format("group '{}' is {}{}", name, to_string(derive_group_state(tree, name, members)),
+  return fmt::format("group '{}' is {}{}", name, objects::to_string(derive_group_state(tree, name, members)),
                      group.owner.is_none() ? "" : " on " + node_name(tree, group.owner));
 }
 

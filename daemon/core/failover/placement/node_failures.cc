@@ -6,7 +6,6 @@
 #include "core/failover/placement/history.h"
 #include "core/failover/placement/policy.h"
 #include "model/codes/codes.h"
-#include "model/time/wall_time.h"
 
 namespace holdfast::core {
 namespace {
@@ -32,7 +31,8 @@ void keep_recent(const Tree& tree, const std::string& group, uint64_t wall_ms,
                  std::vector<NodeFailure>* failures) {
   const uint64_t period_ms = failover::failover_period_ms(tree.key(group_path(group)));
   std::erase_if(*failures, [&](const NodeFailure& failure) {
-    return !within_span(failure.wall_ms, period_ms, wall_ms);
+    // A time in the future counts, because it comes from the clock of another node.
+    return failure.wall_ms == 0 || period_ms == 0 || wall_ms >= failure.wall_ms + period_ms;
   });
 }
 

@@ -36,7 +36,8 @@ class Takeovers::Loss {
  private:
   struct Fate {
     Takeover takeover;
-    NodeSet possible;  // The nodes on which the group may try to start.
+    NodeSet possible;       // The nodes on which the group may try to start.
+    bool may_fail = false;  // It has a new node, but its start there has a risk.
     bool restarts = false, is_final = false;
   };
 
@@ -54,7 +55,7 @@ class Takeovers::Loss {
   void move(const GroupFacts& group, const Admission& admission, PlacementCause cause);
   void leave_lost_node(const std::string& name);
   void give_way(const Entry& group);
-  void stop_agents();
+  void spread_failovers();
   void find_retried_groups();
   UnsuitableNodes nodes_of_retried_rivals(const std::string& name) const;
   void judge_destination(const GroupFacts& group, const Admission& admission, PlacementCause cause,
@@ -72,7 +73,8 @@ class Takeovers::Loss {
   const Departure how_;
   std::map<std::string, Fate> fates_;
   std::map<std::string, NodeId> moved_from_;
-  std::vector<std::string> retried_;  // They take no room now, but a new node lets them try again.
+  // The groups that take no room now, but will be tried again. True if the loss itself causes that retry.
+  std::map<std::string, bool> retried_;
 };
 
 void Takeovers::Loss::find_retried_groups() {
@@ -86,20 +88,22 @@ void Takeovers::Loss::find_retried_groups() {
     const auto has_lost_owner = [&](const std::string& name) {
       return lost_.contains(NodeId{tree_.get(group_path(name), group::Owner)});
     };
-    // Each group of the chain that stays down must get its new chance.
-    const bool stays_down = now_.conditions().walk_required(group.name, [&](const std::string& name) {
+    bool gets_new_nodes = true;
+    const bool is_unwanted = now_.conditions().walk_required(group.name, [&](const std::string& name) {
       using Visit = failover::Conditions::Visit;
       const auto& down = now_.conditions().of(name).down;
-      return down && (down->kind == Hindrance::Kind::not_wanted || !has_lost_owner(name)) ? Visit::stop
-                                                                                          : Visit::descend;
+      gets_new_nodes = gets_new_nodes && (!down || has_lost_owner(name));
+      return down && down->kind == Hindrance::Kind::not_wanted ? Visit::stop : Visit::descend;
     });
-    if (!stays_down) retried_.push_back(group.name);
+    if (!is_unwanted) retried_[group.name] = gets_new_nodes;
   }
 }
 
 UnsuitableNodes Takeovers::Loss::nodes_of_retried_rivals(const std::string& name) const {
   UnsuitableNodes nodes;
-  for (const auto& other : retried_) {
+  const NodeId owner{tree_.get(group_path(name), group::Owner)};
+  for (const auto& [other, is_caused] : retried_) {
+    if (!is_caused && now_.snapshot().node_of(other) == owner) continue;  // The loss changes nothing there.
     const auto classes = tree_.get(group_path(name), group::AntiAffinityClassNames);
     const bool is_classmate =
         other != name && tree_.get("cluster", cluster::ClusterEnforcedAntiAffinity) != 0 &&
@@ -287,20 +291,30 @@ void Takeovers::Loss::judge_destination(const GroupFacts& group, const Admission
   else
     worst = Risk{known, "the cluster has only one node", "Add a node. See: holdfast setup --help"};
   takeover.risk = std::move(worst);
+  // With only one node left, the group has nowhere else to go.
+  fate->may_fail = admission && (now_.members - lost_).size() > 1;
 }
 
-// A group whose agent does not restart may also fail over, and then disturb the groups that share or avoid its
-// node.
-void Takeovers::Loss::stop_agents() {
+// A group that fails after the loss can go to any node, where the groups with ApartFrom must give way.
+void Takeovers::Loss::spread_failovers() {
+  const auto endanger = [&](const std::string& name, const Risk& risk) {
+    fates_[name].restarts = true;
+    keep_worst(&fates_[name].takeover.risk, risk);
+  };
   for (const Entry& group : all_.groups_) {
-    const auto risk = is_lost(group) ? std::nullopt : regroup_risk(now_, group.name);
-    for (const auto& member : risk ? now_.relations().unit_of(group.name) : std::vector<std::string>()) {
-      auto names = now_.relations().of(member).displaces;
-      names.push_back(member);
-      for (const auto& name : names) {
-        fates_[name].restarts = true;
-        keep_worst(&fates_[name].takeover.risk, risk);
-      }
+    const auto agent =
+        all_.has_regroup_margin_ || is_lost(group) ? std::nullopt : regroup_risk(now_, group.name);
+    const auto fate = fates_.find(group.name);
+    const bool may_fail = fate != fates_.end() && fate->second.may_fail;
+    if (!agent && !may_fail) continue;
+    Risk risk = agent ? *agent : *fate->second.takeover.risk;
+    if (!agent && risk.certainty != unchecked)
+      risk = {suspected,
+              fmt::format("group '{}' may fail over to its node (ApartFrom): {}", group.name, risk.text)};
+    for (const auto& member : now_.relations().unit_of(group.name)) {
+      if (agent) endanger(member, risk);
+      for (const auto& displaced : now_.relations().of(member).displaces)
+        for (const auto& name : now_.relations().unit_of(displaced)) endanger(name, risk);
     }
   }
 }
@@ -352,9 +366,12 @@ const Takeovers::Loss::Fate& Takeovers::Loss::fate_of(const std::string& name) {
 }
 
 std::optional<Risk> Takeovers::Loss::risk_of_instances(const std::string& name) {
-  std::optional<Risk> least;
+  std::optional<Risk> least, doubt;
+  bool has_survivor = false;
   for (const auto& instance : now_.relations().of(name).instances) {
     const GroupFacts facts = failover::read_group(tree_, instance);
+    if (how_ == Departure::failure && now_.members.contains(facts.owner))
+      if (const auto own = own_risk(now_, facts, how_)) doubt = Risk{suspected, own->text};
     if (lost_.contains(facts.owner) && how_ != Departure::drain) continue;
     if (!now_.members.contains(facts.owner) ||
         !failover::runs_as_wanted(tree_, facts, now_.members, now_.wall_ms))
@@ -362,9 +379,10 @@ std::optional<Risk> Takeovers::Loss::risk_of_instances(const std::string& name) 
     std::optional<Risk> risk = fate_of(instance).takeover.risk;
     if (const NodeFailure outage = present_outage(tree_, instance); outage.phase == OutagePhase::down)
       keep_worst(&risk, Risk{suspected, outage.cause});
-    if (!risk) return std::nullopt;
-    if (!least || risk->certainty < least->certainty) least = risk;
+    has_survivor = has_survivor || !risk;
+    if (risk && (!least || risk->certainty < least->certainty)) least = risk;
   }
+  if (has_survivor) return doubt;
   return least.value_or(Risk{known, fmt::format("only node '{}' runs an instance of group '{}'",
                                                 node_name(tree_, lost_.lowest()), name)});
 }
@@ -382,7 +400,7 @@ std::map<std::string, Takeover> Takeovers::Loss::play() {
     else if (now_.relations().contains(group.name) && now_.relations().of(group.name).definition.empty())
       give_way(group);
 
-  if (how_ == Departure::failure && !all_.has_regroup_margin_) stop_agents();
+  if (how_ == Departure::failure) spread_failovers();
 
   std::map<std::string, Takeover> found;
   for (const Entry& group : all_.groups_) {
