@@ -34,7 +34,7 @@ std::optional<Risk> resource_risk(const Situation& now, const failover::GroupFac
     return Risk{suspected, failover::left_text(tree, now.members, name, notes.front())};
   if (const auto problem = published_value(key.get(resource::Published), published_name::start_problem);
       !problem.empty() && state == ResourceState::online)
-    return Risk{suspected, fmt::format("resource '{}' may not start again: {}", name, problem)};
+    return Risk{known, fmt::format("resource '{}' may not start again: {}", name, problem)};
   if (auto unsaved = unsaved_warning(tree, name, group.generation); !unsaved.empty())
     return Risk{suspected, std::move(unsaved)};
   if (how != Departure::failure) return std::nullopt;
@@ -136,9 +136,9 @@ std::optional<Risk> Standbys::readiness_risk(const Standby& standby,
     };
     const bool is_needed = resource_state(now_.tree, name, now_.members) == ResourceState::online &&
                            std::ranges::none_of(wanted, is_alternative);
-    const auto [why, hint] = split_hint(found->second.why);
+    const std::string why = split_hint(found->second.why).first;  // The status shows the hint.
     keep_worst(&worst, Risk{found->second.affects_placement && is_needed ? known : suspected,
-                            with_reason(fmt::format("is not ready for resource '{}'", name), why), hint});
+                            with_reason(fmt::format("is not ready for resource '{}'", name), why)});
   }
   return worst;
 }

@@ -73,8 +73,7 @@ class Takeovers::Loss {
   const Departure how_;
   std::map<std::string, Fate> fates_;
   std::map<std::string, NodeId> moved_from_;
-  // The groups that take no room now, but will be tried again. True if the loss itself causes that retry.
-  std::map<std::string, bool> retried_;
+  std::vector<std::string> retried_;  // They take no room now, but will be tried again.
 };
 
 void Takeovers::Loss::find_retried_groups() {
@@ -85,25 +84,18 @@ void Takeovers::Loss::find_retried_groups() {
     const failover::GroupCondition& condition = now_.conditions().of(group.name);
     if (!condition.is_wanted || condition.in_maintenance || now_.conditions().takes_room(group.name))
       continue;
-    const auto has_lost_owner = [&](const std::string& name) {
-      return lost_.contains(NodeId{tree_.get(group_path(name), group::Owner)});
-    };
-    bool gets_new_nodes = true;
     const bool is_unwanted = now_.conditions().walk_required(group.name, [&](const std::string& name) {
       using Visit = failover::Conditions::Visit;
       const auto& down = now_.conditions().of(name).down;
-      gets_new_nodes = gets_new_nodes && (!down || has_lost_owner(name));
       return down && down->kind == Hindrance::Kind::not_wanted ? Visit::stop : Visit::descend;
     });
-    if (!is_unwanted) retried_[group.name] = gets_new_nodes;
+    if (!is_unwanted) retried_.push_back(group.name);
   }
 }
 
 UnsuitableNodes Takeovers::Loss::nodes_of_retried_rivals(const std::string& name) const {
   UnsuitableNodes nodes;
-  const NodeId owner{tree_.get(group_path(name), group::Owner)};
-  for (const auto& [other, is_caused] : retried_) {
-    if (!is_caused && now_.snapshot().node_of(other) == owner) continue;  // The loss changes nothing there.
+  for (const auto& other : retried_) {
     const auto classes = tree_.get(group_path(name), group::AntiAffinityClassNames);
     const bool is_classmate =
         other != name && tree_.get("cluster", cluster::ClusterEnforcedAntiAffinity) != 0 &&

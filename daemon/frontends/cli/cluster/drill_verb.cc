@@ -96,10 +96,11 @@ void print(std::ostream& out, const std::string& group, const DrillResult& resul
            const std::optional<Expected>& time) {
   const std::string& problem = result.protection.problem();
   const auto& verdicts = result.nodes;
+  const auto is_standby = [](const Verdict& verdict) { return verdict.ready && !verdict.owner; };
   out << "group " << in_one_line(group)
-      << (!problem.empty() ? " is not protected: " + in_one_line(problem)
-          : time           ? ": " + takeover_text(*time)
-                           : "")
+      << (!problem.empty()                                    ? " is not protected: " + in_one_line(problem)
+          : time && std::ranges::any_of(verdicts, is_standby) ? ": " + takeover_text(*time)
+                                                              : "")
       << "\n";
   Table table({"NODE", "CAN RUN THE GROUP"});
   for (const auto& v : verdicts) {
