@@ -114,3 +114,65 @@ def test_a_stop_is_completed_when_its_hold_ends_early(c, option, end):
     n1.start()
     wait_for("the node is back, and not paused", lambda: node_states(n2) == ["Up", "Up"], 30)
     assert c.group_online("db", n2) == "n2"
+
+
+@pytest.mark.long
+def test_a_stop_that_outlasts_its_wait_keeps_the_way_back(c):
+    n1, n2 = c.nodes
+    add_late_crash(c, seconds=4)
+    n1.cli("resource", "set", "db", "WaitForReady=1")
+    crash_on(n2)
+    assert n2.cli("--wait", "1", "node", "stop", "n1", check=False).returncode == 4
+    wait_for("the group is back", lambda: c.owner_of("db", n2) == "n1")
+    assert node_states(n2)[0] != "Down"
+
+
+@pytest.mark.long
+def test_a_stop_waits_for_a_group_that_has_just_left(c):
+    n1, n2 = c.nodes
+    add_late_crash(c, seconds=3)
+    crash_on(n2)
+    n1.cli("group", "move", "db", "n2")
+    assert n2.cli("node", "stop", "n1", check=False).returncode == 1
+    assert c.group_online("db", n1) == "n1" and node_states(n1) == ["Up", "Up"]
+
+
+@pytest.mark.long
+def test_the_group_returns_if_its_new_node_dies(c):
+    n1, n2 = c.nodes
+    add_late_crash(c)
+    command = begin(n1, "node pause n1 --drain")
+    n2.power_loss()
+    assert command.wait(40) == 1 and "lost its new node 'n2'" in command.stderr.read()
+    assert c.group_online("db", n1) == "n1"
+
+
+@pytest.mark.long
+def test_a_resume_cancels_the_stop(c):
+    n1, n2 = c.nodes
+    add_late_crash(c)
+    command = begin(n2, "node stop n1")
+    n2.cli("node", "resume", "n1")
+    assert command.wait(40) == 1 and "the node was resumed" in command.stderr.read()
+    assert node_states(n2) == ["Up", "Up"]
+
+
+@pytest.mark.long
+def test_a_failing_health_program_cancels_the_stop(c):
+    n1, n2 = c.nodes
+    add_late_crash(c)
+    n1.cli("group", "set", "db", f"HealthProgram=test ! -e {c.folder}/sick.$HOLDFAST_NODE", "HealthInterval=1")
+    command = begin(n2, "node stop n1")
+    (c.folder / "sick.n2").touch()
+    assert command.wait(40) == 1 and "the health program exits with status 1" in command.stderr.read()
+    assert node_states(n2) == ["Up", "Up"]
+
+
+@pytest.mark.long
+def test_a_warning_precedes_a_move_that_fails(c):
+    n1, n2 = c.nodes
+    add_late_crash(c)
+    crash_on(n2)
+    n1.cli("group", "move", "db", "n2", check=False)
+    done = n1.cli("node", "stop", "n1", check=False)
+    assert done.returncode == 1 and done.stderr.startswith("Warning: group 'db' may not continue elsewhere"), done

@@ -79,6 +79,7 @@ auto planner_of(Transaction transaction, std::string cause) {
 }  // namespace
 
 void ApiHandler::answer(uint64_t client, api::Response response) {
+  if (client == no_client) return;
   response.set_version(protocol_version_max);
   around_.out->answers.push_back({client, std::move(response)});
 }

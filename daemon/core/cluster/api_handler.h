@@ -60,6 +60,7 @@ class ApiHandler {
  private:
   // The conflicting update may never commit, for example after a regroup.
   static constexpr Duration conflict_pause = Duration::milliseconds(100);
+  static constexpr uint64_t no_client = UINT64_MAX;  // of a command that has been answered, but continues
 
   // A command that is not committed yet.
   struct Call {
@@ -124,10 +125,13 @@ class ApiHandler {
   bool judge_waiting(Waiting& waiting);  // Returns true if the client was answered.
   // Replaces the plan of a `node stop` by the plan for its next stage. Leaves other commands unchanged.
   void plan_stage(Call& call, Result<CommandPlan>& plan);
+  bool continue_drain(Waiting& waiting, const WaitResult& result);
   void finish_drain(Waiting& waiting, const WaitResult& result);
   bool stops_this_node(const Wait& wait) const;
   // Evaluates the wait and its hold as if the view had these members, and sends the progress.
   WaitResult judge_with_hold(Waiting& waiting, NodeSet members);
+  void send_progress(const Call& call, std::string text);
+  void answer_timeout(const Waiting& waiting, const WaitResult& result);
   void answer_success(const Waiting& waiting);
   // Answers a `node stop` whose node has left. `groups` is the result of its wait.
   void answer_stopped(Waiting& waiting, const WaitResult& groups);
@@ -143,6 +147,7 @@ class ApiHandler {
   // Retried in order, one at a time, so that the commands of this node do not invalidate each other again.
   std::deque<Conflicted> conflicted_;
   bool retrying_ = false;
+  bool has_ended_holds_ = false;                     // holdfastd was asked to stop.
   std::deque<Conflicted> unchecked_;                 // These commands wait for the checks of a standby.
   Call::Stage retried_stage_ = Call::Stage::single;  // valid while `retrying_`
 };

@@ -12,10 +12,25 @@ namespace {
 
 // The time that a node gets to leave after a hold, even if the wait of its `node stop` has ended.
 constexpr Duration leave_allowance = Duration::seconds(5);
+constexpr Duration background_drain_max = Duration::seconds(3600);
 
 }  // namespace
 
+void ApiHandler::send_progress(const Call& call, std::string text) {
+  api::Response r;
+  r.set_id(call.id);
+  r.set_is_progress(true);
+  r.set_message(std::move(text));
+  answer(call.client, std::move(r));
+}
+
 void ApiHandler::committed(Waiting waiting) {
+  // A warning must reach the user before the wait, which may fail.
+  for (const auto& warning : waiting.plan.warnings)
+    if (waiting.call.command.wants_progress())
+      send_progress(waiting.call, "Warning: " + warning);
+    else
+      append_item(waiting.plan.remark, "; ", "Warning: " + warning);
   if (const Call& call = waiting.call; call.command.wait_ms() != 0 && !call.command.no_hold())
     waiting.hold = Hold(around_.core.tree(), waiting.plan.wait, call.deadline);
   if (!judge_waiting(waiting)) waiting_.push_back(std::move(waiting));
@@ -59,12 +74,27 @@ void ApiHandler::plan_stage(Call& call, Result<CommandPlan>& plan) {
   call.stage = Call::Stage::draining;
   drain->cause = std::move(plan->cause);
   drain->remark = std::move(plan->remark);
+  drain->warnings = std::move(plan->warnings);
   plan = std::move(drain);
 }
 
-// Only a failure cancels the stop. After a timeout, the command continues in the background as usual.
+// A stopped node takes no group back, so the drain continues without its client. Returns false if it cannot.
+bool ApiHandler::continue_drain(Waiting& w, const WaitResult& result) {
+  if (w.call.client == no_client || has_ended_holds_) return false;
+  answer_timeout(w, result);
+  w.call.client = no_client;
+  w.call.deadline = w.check_at = now_ + background_drain_max;
+  w.hold = Hold(around_.core.tree(), w.plan.wait, w.call.deadline);
+  return true;
+}
+
 void ApiHandler::finish_drain(Waiting& w, const WaitResult& result) {
   Call& call = w.call;
+  if (!around_.core.tree().get(node_path(w.plan.wait.node), node::Draining))
+    return answer_error(call.client, call.id,
+                        {ErrorCode::io, 0, fmt::format("Cannot {}: the node was resumed", w.plan.cause),
+                         "Check the state with: holdfast cluster status"});
+  if (result.kind == WaitResult::Kind::pending && !has_ended_holds_) return;  // The node stays drained.
   if (result.kind == WaitResult::Kind::failed) {
     const Error error{ErrorCode::io, 0, fmt::format("Cannot {}: {}", w.plan.cause, result.why),
                       "The node keeps running. Repair the cause, or stop the node with --force"};
@@ -94,13 +124,8 @@ WaitResult ApiHandler::judge_with_hold(Waiting& w, NodeSet members) {
   const Tree& tree = around_.core.tree();
   WaitResult result = w.hold.refine(tree, members, w.plan.wait, judge(tree, members, w.plan.wait), now_);
   if (std::string progress = w.hold.take_progress();
-      !progress.empty() && result.kind == WaitResult::Kind::pending && w.call.command.wants_progress()) {
-    api::Response r;
-    r.set_id(w.call.id);
-    r.set_is_progress(true);
-    r.set_message(std::move(progress));
-    answer(w.call.client, std::move(r));
-  }
+      !progress.empty() && result.kind == WaitResult::Kind::pending && w.call.command.wants_progress())
+    send_progress(w.call, std::move(progress));
   return result;
 }
 
@@ -178,6 +203,7 @@ bool ApiHandler::judge_waiting(Waiting& w) {
         w.plan.wait.starts_resources() ? std::min(call.deadline, now_ + start_confirmed_after) : now_;
   if (verdict.kind == WaitResult::Kind::reached && now_ < w.check_at) return false;
   if (call.stage == Call::Stage::draining) {
+    if (verdict.kind == WaitResult::Kind::pending && continue_drain(w, verdict)) return false;
     finish_drain(w, verdict);
   } else if (call.command.verb() == api::Command::NODE_STOP &&
              !membership.view().set().contains(w.plan.wait.node)) {
@@ -189,16 +215,21 @@ bool ApiHandler::judge_waiting(Waiting& w) {
                  {ErrorCode::io, 0, fmt::format("Cannot {}: {}", w.plan.cause, verdict.why),
                   "Check the state with: holdfast cluster status"});
   } else {
-    answer_error(call.client, call.id,
-                 {ErrorCode::timeout, 0,
-                  fmt::format("{}: the result was not reached within {} s{}", w.plan.cause,
-                              call.command.wait_ms() / 1000, verdict.why.empty() ? "" : ", " + verdict.why),
-                  "The operation continues in the background. Check it with: holdfast cluster status"});
+    answer_timeout(w, verdict);
   }
   return true;
 }
 
+void ApiHandler::answer_timeout(const Waiting& w, const WaitResult& result) {
+  answer_error(w.call.client, w.call.id,
+               {ErrorCode::timeout, 0,
+                fmt::format("{}: the result was not reached within {} s{}", w.plan.cause,
+                            w.call.command.wait_ms() / 1000, result.why.empty() ? "" : ", " + result.why),
+                "The operation continues in the background. Check it with: holdfast cluster status"});
+}
+
 void ApiHandler::end_holds() {
+  has_ended_holds_ = true;
   for (auto& w : waiting_) {
     w.hold.end(now_);
     if (w.call.stage == Call::Stage::draining) w.call.deadline = now_;

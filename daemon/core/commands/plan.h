@@ -43,7 +43,7 @@ struct CommandPlan {
   std::string text;                   // The result, such as the id of a new node.
   std::string remark;                 // An optional note for the user.
   std::vector<std::string> stopped;   // The running groups that the command stops, other than those it names.
-  std::vector<std::string> warnings;  // The risks for services. They are also in `remark`.
+  std::vector<std::string> warnings;  // The risks for services.
   // If this is set, the caller must plan again later, because a standby may yet prove unfit.
   std::string pending_checks;
 };

@@ -148,6 +148,10 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
                                     shell_word(object_))
                       : fmt::format("Choose one of: {}", quoted_list(able)));
   }
+  const auto risks = Standbys(now).risks_of(failover::read_group(tree_, group));
+  if (const auto risk = risks.find(target.id);
+      risk != risks.end() && risk->second.certainty == Risk::Certainty::known)
+    add_warning(fmt::format("node '{}' {}", target.name, risk->second.text));
   uint64_t under_way = tree_.get(key, group::MoveTo);
   if (under_way && under_way != target.id.value && !command_.force())
     return refuse(ErrorCode::busy,

@@ -197,6 +197,13 @@ Status Planner::plan_drain(const NodeRecord& node, Departure how) {
     plan_.wait.objects.push_back(name);
     await_return(name);
   }
+  // A group that has just left the node still needs it as its way back.
+  for (const auto& name : tree_.children("groups"))
+    if (const auto group = failover::read_group(tree_, name);
+        group.return_to == node.id && !is_in(name, plan_.wait.objects) && failover::should_run(tree_, name)) {
+      plan_.wait.objects.push_back(name);
+      await_return(name);
+    }
   note_moves(now, destinations);
   // Without DrainOnShutdown, the groups start only after this node has left, so it cannot wait for them.
   if (kind == Wait::Kind::node_gone && node.id == context_.self &&

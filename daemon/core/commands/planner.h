@@ -109,7 +109,7 @@ class Planner {
   Status check_claim(const std::string& group, const std::string& type);
   Status check_can_stop(const std::vector<std::string>& resources);
   void add_remark(const std::string& text) { append_item(plan_.remark, "; ", text); }
-  void add_warning(const std::string& text) { add_remark("Warning: " + plan_.warnings.emplace_back(text)); }
+  void add_warning(std::string text) { plan_.warnings.push_back(std::move(text)); }
   Status resource_online();
   Status choose_survivor(const std::string& disk);  // plan_storage.cc
   Status check_new_device_of_half(const std::string& mirror);

@@ -6,6 +6,7 @@
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/schema/objects.h"
+#include "model/state/connectivity.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
 
@@ -52,6 +53,9 @@ Hold::Hold(const Tree& tree, const Wait& wait, Instant limit) : limit_(limit) {
     return;
   }
   groups_.assign(groups.begin(), groups.end());
+  for (const NodeId node : node_ids(tree))
+    for (const auto& [group, there] : by_group(read_connectivity(tree, node)))
+      if (there.current_severity != 0) poorly_connected_.insert(group);
 }
 
 Hold::Run Hold::read_run(const Tree& tree, NodeSet members, const Wait& wait, const std::string& group) {
@@ -128,6 +132,13 @@ WaitResult Hold::refine(const Tree& tree, NodeSet members, const Wait& wait, Wai
   if (now < held_at && now < limit_) {
     check_at_ = std::min(held_at, limit_);
     return {Kind::pending, fmt::format("the groups have not run for {} yet", hold_text())};
+  }
+  for (const auto& [name, run] : watched_) {
+    const NodeId owner{tree.get(group_path(name), group::Owner)};
+    if (tree.find_value(node_path(owner), node::ConnectivityProblems) == nullptr) continue;
+    if (const auto there = by_group(read_connectivity(tree, owner))[name];
+        there.current_severity != 0 && !poorly_connected_.contains(name))
+      return {Kind::failed, fmt::format("{}, but {}", place_text(tree, members, name), there.why)};
   }
   is_cut_short_ = now < since_ + proven_after;
   if (is_cut_short_ && !interrupted_.empty()) return failure(unsteady);

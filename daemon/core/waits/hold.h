@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -51,6 +52,7 @@ class Hold {
   Instant since_;            // From when all watched groups have run. Never while one of them does not.
   std::string interrupted_;  // The last group that has stopped or restarted, until all groups have held.
   NodeSet failed_on_;
+  std::set<std::string> poorly_connected_;  // on any node, before the move
   std::string move_failure_, progress_;
   bool is_cut_short_ = false;
 };

@@ -178,6 +178,16 @@ bool replace_absent_owner(Subject& s) {
   if (waits_for_preferred(s)) return true;
   const Admission admission = s.admit(MoveKind::takeover, NodeSet::of(group.last_owner()));
   if (admission) return take_over(s, admission, why + admission.text);
+  // The planned move has failed, so even a drained node takes the group back.
+  if (!group.return_to.is_none() && s.links.leader.empty())
+    if (const Admission back = s.admit(MoveKind::go_back, {}, group.return_to)) {
+      take_over(s, back, why + "the group returns after its planned move");
+      failover::note_failed_move(group.name,
+                                 {group.move_failed_on | NodeSet::of(group.owner),
+                                  fmt::format("lost its new node '{}'", s.owner_name()), s.now.wall_ms},
+                                 &s.edit);
+      return true;
+    }
   // A destination that a relation forbids would keep displacing the groups there.
   if (!group.move_to.is_none())
     if (const Fitness there = s.now.snapshot().relation_fitness(group.name, group.move_to); !there.ok())
