@@ -94,3 +94,15 @@ def test_why_promises_no_early_retry_after_the_maintenance_of_a_leader():
         n1.cli("cluster", "maintenance", "group:db", "--off")
         why = n1.cli("why", "group", "app").stdout
         assert "To retry it now, run: holdfast group online app" in why and "as soon as" not in why
+
+
+@pytest.mark.long
+def test_a_healthy_move_is_never_down():
+    with Cluster(2) as c:
+        n1 = c.nodes[0]
+        add(n1, "db")
+        for node in c.nodes[::-1] * 3:
+            n1.cli("--wait", "0", "group", "move", "db", node.name)
+            states = []
+            wait_for("the group has moved", lambda: states.append(services(n1)["db"]["state"]) or "db" in online(node), every=0)
+            assert "down" not in states

@@ -49,6 +49,17 @@ void find_standbys(const ClusterContext& context, api::Status* status) {
   }
 }
 
+// A new owner reports only after `publish_after`, and its group looks offline until then.
+void describe_new_owners(uint64_t wall_ms, api::Status* status) {
+  constexpr uint64_t report_ms_max = 2000;
+  for (const auto& group : status->groups())
+    if (group.state_text() == "Offline" && wall_ms + report_ms_max > group.reason_time_ms() &&
+        wall_ms < group.reason_time_ms() + report_ms_max)
+      *status->add_findings() =
+          make_warning(finding::start_pending, {.group = group.name()},
+                       fmt::format("group '{}' starts on '{}'", group.name(), group.owner()));
+}
+
 void add_finding(api::Status* status, const char* code, std::string text, std::string next) {
   *status->add_findings() = make_warning(code, {}, std::move(text), std::move(next));
 }
@@ -102,6 +113,7 @@ void describe_alert_tests(const Tree& tree, api::Status* status) {
 void describe_protection(const ClusterContext& context, api::Status* status) {
   if (!is_seen_from_member(*status)) return;
   find_standbys(context, status);
+  describe_new_owners(context.wall_ms, status);
   describe_failover_tests(context.tree, status);
   describe_fencing_test(context.tree, status);
   describe_alert_tests(context.tree, status);

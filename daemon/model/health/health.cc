@@ -156,7 +156,7 @@ class Assessor {
     if (is_changing())
       return Assessment{ServiceState::changing, blocker, current_step(),
                         "Follow the progress with: holdfast watch"};
-    if (HealthProblem* wait = of_owner(finding::lease_wait);
+    if (HealthProblem* wait = first_of({of_owner(finding::lease_wait), own(finding::start_pending)});
         wait != nullptr && blocker == nullptr && waits_without_cause())
       return failing != nullptr ? down(failing) : Assessment{ServiceState::changing, wait};
     if (group_.state_text() == "Offline")

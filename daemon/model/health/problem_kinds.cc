@@ -121,6 +121,8 @@ constexpr auto finding_kinds = std::to_array<ProblemKind>({
      "A service runs a replaced program, a standby has another minor version, or a check cannot run.", ""},
     {finding::service_blocked, Severity::critical, "A resource is suspended, or its disk does not answer."},
     {finding::service_failing, Severity::warning, "A service has been down, and has not run for 10 s since."},
+    {finding::start_pending, Severity::note, "A group has just got a new owner, which has not reported yet.",
+     "Follow the progress with: holdfast watch"},
 });
 
 std::string kinds_table(std::span<const ProblemKind> kinds) {

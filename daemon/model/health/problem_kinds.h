@@ -23,6 +23,7 @@ inline constexpr const char* not_member = "not-member";
 inline constexpr const char* resource_note = "resource-note";
 inline constexpr const char* service_blocked = "service-blocked";
 inline constexpr const char* service_failing = "service-failing";
+inline constexpr const char* start_pending = "start-pending";
 }  // namespace finding
 
 enum class Severity : uint8_t { critical, warning, note, ok };

@@ -282,7 +282,8 @@ std::vector<HealthProblem> ProblemList::grouped() {
   for (HealthProblem& problem : problems_)
     if (HealthProblem* cause = shown_cause_of(&problem); cause != &problem)
       details.emplace_back(&problem, cause);
-    else if (problem.code != finding::lease_wait || !problem.services.empty())
+    else if (!is_in(problem.code, std::array{finding::lease_wait, finding::start_pending}) ||
+             !problem.services.empty())
       shown.push_back(&problem);
   for (const auto& [detail, cause] : details) {
     cause->details.push_back(detail->text);
