@@ -37,12 +37,12 @@ bool PromisedRule::runs(const std::string& service) const {
   });
 }
 
-bool PromisedRule::is_unseen(const Services::Resource& resource, int node) const {
+bool PromisedRule::is_unseen(const Group& group, const Services::Resource& resource, int node) const {
   const Machine& machine = world_.machine(node);
   // The answering node cannot know that the wall clock of another node still obeys a veto.
   if (resource.has_timed_veto && services_.wall_clock_spread() > Duration::seconds(60)) return true;
   return node != victim_ && machine.cannot_start.contains(resource.name) &&
-         (!machine.has_preflight || machine.runs(resource.name)) &&
+         (!machine.has_preflight || services_.runs(group, resource, node)) &&
          !failed_starts_.contains({node, resource.name});
 }
 
@@ -60,7 +60,7 @@ bool PromisedRule::has_unseen_fault(const std::string& service) const {
     const Group& group = *concerned[i];
     for (const auto& name : group.dependencies) add(name);
     for (int node = 1; node <= world_.nodes(); ++node)
-      if (std::ranges::any_of(group.resources, [&](const auto& one) { return is_unseen(one, node); }))
+      if (std::ranges::any_of(group.resources, [&](const auto& one) { return is_unseen(group, one, node); }))
         return true;
   }
   return false;

@@ -52,7 +52,7 @@ class PromisedRule {
 
   bool runs(const std::string& service) const;
   bool has_unseen_fault(const std::string& service) const;
-  bool is_unseen(const Services::Resource& resource, int node) const;
+  bool is_unseen(const Services::Group& group, const Services::Resource& resource, int node) const;
   std::map<int, api::Forecast> previews() const;
 
   World& world_;

@@ -100,6 +100,7 @@ class Executor {
     Instant since;                 // Never, unless the resource is a disk that does not answer.
     Instant excused_until;         // Failures do not count until then.
     Instant checks_excused_until;  // Failed checks are no failures until then.
+    bool is_late = false;          // The disk has been missing since its start.
     bool is_open(Instant now) const { return !since.is_never() || now < excused_until; }
   };
   struct FullDisk {          // of a resource that has failed

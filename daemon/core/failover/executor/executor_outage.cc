@@ -48,9 +48,10 @@ void Executor::follow_disk_outage(const std::string& disk, Local& local, Instant
   const bool has_own_limit = settings.find(physical_disk::UnreachableTolerance) != nullptr &&
                              settings.find(physical_disk::SharedOutageTolerance) == nullptr;
   if (outage.since.is_never()) outage.since = now;
-  if (is_outage_shared(disk))
-    outage.excused_until =
-        now + std::max(proven_after, in_ms(settings.get(physical_disk::UnreachableTolerance)));
+  // A late disk has no writes to lose, so the group soon moves to the node that reaches it.
+  const Duration tolerance =
+      outage.is_late ? Duration() : in_ms(settings.get(physical_disk::UnreachableTolerance));
+  if (is_outage_shared(disk)) outage.excused_until = now + std::max(proven_after, tolerance);
   const Instant limit = outage.since + in_ms(settings.get(physical_disk::SharedOutageTolerance));
   outage.checks_excused_until =
       is_online && !has_own_limit ? std::min(limit, outage.excused_until) : Instant();
@@ -70,7 +71,10 @@ void Executor::await_late_disk(const failover::ResourceFacts& resource, Local& l
   if (!is_outage_shared(resource.name) &&
       (now >= known_at || !failover::read_group(tree, resource.group).return_to.is_none()))
     return;
-  if (local.outage.since.is_never()) local.outage.since = now;
+  if (local.outage.since.is_never()) {
+    local.outage.since = now;
+    local.outage.is_late = true;
+  }
   local.outage.excused_until = std::max(local.outage.excused_until, known_at);
   follow_disk_outage(resource.name, local, now);
 }
