@@ -235,9 +235,9 @@ class PolicyHistory final : public Driver {
       group.failovers = 0;
     else
       group.started = false;
-    group.started_by_resource = wanted && !group.wanted && random_.chance(25);
+    const bool by_resource = wanted && !group.wanted && random_.chance(25);
     group.wanted = wanted;
-    if (group.started_by_resource) return command("RESOURCE_ONLINE " + group.name + "-main -");
+    if (by_resource) return command("RESOURCE_ONLINE " + group.name + "-main -");
     command((wanted ? "GROUP_ONLINE " : "GROUP_OFFLINE ") + group.name + " - force");
   }
 
@@ -356,7 +356,7 @@ class PolicyHistory final : public Driver {
     if (id == group.owner || !model_.can_take(group, id)) return;
     group.move_to = id;
     group.returned.clear();
-    command("GROUP_MOVE " + group.name + " n" + to_string(id));
+    command("GROUP_MOVE " + group.name + " n" + to_string(id) + (model_.would_wait(group) ? " force" : ""));
   }
 
   policy::Model model_;

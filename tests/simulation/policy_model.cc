@@ -5,6 +5,9 @@
 #include <utility>
 
 namespace holdfast::sim::policy {
+
+// The owner notices up to a tenth late that a group has run for 10 s.
+constexpr double hold_seconds_max = 11;
 namespace {
 
 // The clocks of the nodes, and their timers, differ from the model by less than this.
@@ -94,6 +97,10 @@ bool Model::may_be_retried_on(const Group& group, int id) const {
          can_take(group, id);
 }
 
+bool Model::would_wait(const Group& group) const {
+  return group.wanted && group.after >= 0 && !groups[group.after].runs;
+}
+
 bool Model::could_start(const Group& group) const {
   return group.wanted && !group.runs && nodes.at(group.owner).up && now >= group.down_until &&
          !waits_for_preferred(group) && (group.started || permitted(group, group.owner));
@@ -113,6 +120,7 @@ void Model::node_leaves(int id, bool crashed, bool counted) {
   for (Group& group : groups) {
     if (group.owner != id) continue;
     group.started = false;
+    if (now < group.held_at + tolerance) group.held_at = never;
     if (!group.failed) forgive(group);
   }
 }
@@ -136,7 +144,7 @@ void Model::node_resumes(int id) {
 void Model::cluster_starts() {
   for (Group& group : groups) {
     if (!group.preferred.empty()) group.cold_until = now + wait_delay - 0.05;
-    if (group.cold_start_offline || group.priority_zero) group.wanted = group.started_by_resource = false;
+    if (group.cold_start_offline || group.priority_zero) group.wanted = false;
   }
 }
 
@@ -206,6 +214,10 @@ std::string Model::check_owner(Group& group, int to) const {
   }
   // An offline group takes no room, so the other group of its class may get the same node.
   if (has_competitor && !group.wanted) return "";
+  // Even a paused node takes a group back whose planned move has not held.
+  if (to == group.came_from && now < group.held_at + tolerance && !nodes.at(group.owner).up &&
+      nodes.at(to).up && permitted(group, to) && best_nodes(group, true).empty())
+    return "";
   if (!can_take(group, to)) return "moves to a node that cannot take it";
   if (has_competitor) return "";
   const Node& owner = nodes.at(group.owner);
@@ -222,8 +234,11 @@ std::string Model::owner_changes(Group& group, int to) {
   const bool taken_over = !owner.up && owner.crashed;
   if (owner.draining && !taken_over && group.failback && group.move_to == 0 && group.cold_until == 0)
     group.returned.insert(group.owner);
-  if (taken_over && group.priority_zero) group.wanted = group.started_by_resource;
+  if (taken_over && group.priority_zero) group.wanted = false;
   std::erase_if(group.returned, [&](int id) { return rank(group, id) >= rank(group, to); });
+  group.has_gone_back = to == group.came_from && nodes.at(to).paused;
+  group.came_from = group.owner != 0 && !taken_over && !group.fails_over ? group.owner : 0;
+  group.held_at = never;
   forgive(group);
   group.owner = to;
   group.owned_since = now;
@@ -238,6 +253,7 @@ std::string Model::starts(Group& group, int node) {
   // The other resource of a failed group keeps running, so a retry need not wait for anything.
   const bool in_place = std::exchange(group.is_retried, false) || group.started;
   group.runs = group.started = true;
+  group.held_at = std::min(group.held_at, now + hold_seconds_max);
   if (node != group.owner) return "starts on a node that does not own it";
   if (!allowed) return "starts although it must stay offline";
   if (in_place) return "";
@@ -257,12 +273,13 @@ std::string Model::stops(Group& group) const {
 std::string Model::due() const {
   for (const Group& group : groups) {
     if (waits_for_preferred(group)) continue;
-    if (group.move_to != 0 ||
-        ((must_leave(group) || group.cold_until != 0) && !best_nodes(group, true).empty()))
+    const bool outlasts_drain = nodes.at(group.owner).up && !group.fails_over &&
+                                (group.has_gone_back || (group.started && would_wait(group)));
+    if (group.move_to != 0 || (((must_leave(group) && !outlasts_drain) || group.cold_until != 0) &&
+                               !best_nodes(group, true).empty()))
       return group.name + " must move";
     if (group.runs && !group.wanted) return group.name + " must stop";
-    const bool would_wait = group.wanted && group.after >= 0 && !groups[group.after].runs;
-    if (group.runs == group.wanted && !would_wait && failback_target(group, 0) != 0)
+    if (group.runs == group.wanted && !would_wait(group) && failback_target(group, 0) != 0)
       return group.name + " must fail back";
     const bool its_turn = group.started || group.after < 0 || groups[group.after].runs ||
                           now >= group.waiting_since + dependency_timeout;

@@ -44,14 +44,16 @@ struct Group {
   int retry = 0;
   bool forgets_failures = false;  // RestartPeriod is shorter than the time between two failures
   bool wanted = false;
-  bool started_by_resource = false;
 
   // State.
   int owner = 0;
-  bool runs = false;     // the main resource
-  bool started = false;  // on this owner, and wanted ever since
-  int move_to = 0;       // as the administrator asked
-  int heading = 0;       // the destination of a move in progress, or the owner
+  bool runs = false;           // the main resource
+  bool started = false;        // on this owner, and wanted ever since
+  int move_to = 0;             // as the administrator asked
+  int heading = 0;             // the destination of a move in progress, or the owner
+  int came_from = 0;           // the source of a planned move
+  double held_at = never;      // when that move has held
+  bool has_gone_back = false;  // to the source, which ends the drain for this group
   bool fails_over = false;
   bool failed = false;
   bool is_retried = false;
@@ -76,6 +78,7 @@ class Model {
   int quarantine_threshold = 0;
   double now = 0;
 
+  bool would_wait(const Group& group) const;
   void node_leaves(int id, bool crashed, bool counted);
   void node_returns(int id);
   void node_resumes(int id);
