@@ -234,9 +234,9 @@ std::string Model::owner_changes(Group& group, int to) {
   const bool taken_over = !owner.up && owner.crashed;
   if (owner.draining && !taken_over && group.failback && group.move_to == 0 && group.cold_until == 0)
     group.returned.insert(group.owner);
-  if (taken_over && group.priority_zero) group.wanted = false;
-  std::erase_if(group.returned, [&](int id) { return rank(group, id) >= rank(group, to); });
   group.has_gone_back = to == group.came_from && nodes.at(to).paused;
+  if ((taken_over || group.has_gone_back) && group.priority_zero) group.wanted = false;
+  std::erase_if(group.returned, [&](int id) { return rank(group, id) >= rank(group, to); });
   group.came_from = group.owner != 0 && !taken_over && !group.fails_over ? group.owner : 0;
   group.held_at = never;
   forgive(group);
