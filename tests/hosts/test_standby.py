@@ -170,6 +170,24 @@ def test_a_need_that_the_owner_has_lost(site):
 
 
 @long
+@pytest.mark.parametrize("kind, path, typo", [
+    (Nginx, "/etc/nginx/conf.d/upload.conf", "client_max_body_size 10m"),
+    (PostgreSQL, f"{PostgreSQL.config_directory}/conf.d/memory.conf", "shared_bufers = 1GB")])
+def test_a_typo_in_the_configuration_of_every_node(site, kind, path, typo):
+    service, owner = kind(site).protect(), site.nodes[0]
+    for node in site.nodes:
+        node.write(path, typo + "\n", "644")
+    assert any("its configuration has an error" in why for why in drill(service)["why"])
+    assert service.health()["state"] == "not-protected"
+    assert owner.run("holdfast node stop n1").returncode == 1 and service.is_served()
+    assert re.search("upload.conf|shared_bufers", owner.sh("journalctl -u holdfastd"))
+    for node in site.nodes:
+        node.sh(f"rm {path}")
+    assert drill(service)["ready"]
+    service.await_protected()
+
+
+@long
 @pytest.mark.parametrize("script", ["echo password=hunter2; exit 1", "sleep 1000", "seq -f 'file /etc/%g' 1000"])
 def test_a_check_that_cannot_run_is_a_note(site, script):
     web, owner = Nginx(site).protect(), site.nodes[0]

@@ -59,6 +59,9 @@ struct UnitInspector::Inspection {
     if (!is_periodic || early_start || command.empty() || running.main_pid == 0) return;
     needs = list_needs(command, unit, running.main_pid, [this] { return !is_cancelled; });
     if (*needs) findings = check_needs(**needs, command, unit, "NODE", uptime_now() + step_timeout);
+    if (!*needs && needs->error().code == ErrorCode::corrupt)
+      findings.problems.push_back({ErrorCode::corrupt, 0, "its configuration has an error",
+                                   "Show the error on the owner with: journalctl -u holdfastd"});
     duration = uptime_now() - begun;
   }
 };
@@ -139,7 +142,8 @@ std::optional<std::vector<std::string>> UnitInspector::publish_result() {
     result = fail(done->needs->error());
   }
   // The monitor publishes the same problem after the next review, but a drill reads it at once.
-  if (const auto& problems = done->findings.problems; !done->needs || *done->needs)
+  const auto& problems = done->findings.problems;
+  if (!done->needs || *done->needs || !problems.empty())
     if (const std::string text = problems.empty() ? "" : problems.front().text();
         std::exchange(start_problem_, text) != text)
       host_.publish_if_set("StartProblem", text);
@@ -148,10 +152,11 @@ std::optional<std::vector<std::string>> UnitInspector::publish_result() {
     host_.warn(fmt::format("Cannot find out what {} needs on other nodes: {}", unit_, text));
   host_.publish_if_set(
       "Note.Unchecked",
-      result ? ""
-             : fmt::format("Cannot find out what the service needs on other nodes: {} (Show the cause with: "
-                           "journalctl -u holdfastd)",
-                           result.error().message));
+      result || !problems.empty()
+          ? ""
+          : fmt::format("Cannot find out what the service needs on other nodes: {} (Show the cause with: "
+                        "journalctl -u holdfastd)",
+                        result.error().message));
   host_.publish(published_name::checked, done->request.empty() ? "0" : done->request);
   // A server that has just started may not accept connections yet.
   failures_ = result ? 0 : failures_ + 1;

@@ -1,6 +1,7 @@
 #include "service_needs.h"
 
 #include <sys/stat.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include <array>
@@ -37,7 +38,8 @@ Result<ServiceNeeds> run_needs_command(const std::string& command, const char* v
   HOLDFAST_TRY(const auto outcome, run_program(words, timeout, keep_waiting, options));
   const auto lines = split(output, '\n');
   if (outcome.exit_code != 0)
-    return fail(ErrorCode::io, fmt::format("{} exited with status {}", words.front(), outcome.exit_code), 0,
+    return fail(outcome.exit_code == EX_CONFIG ? ErrorCode::corrupt : ErrorCode::io,
+                fmt::format("{} exited with status {}", words.front(), outcome.exit_code), 0,
                 lines.empty() ? "" : lines.back().substr(0, need_bytes_max));
   ServiceNeeds needs;
   std::set<std::string> seen;

@@ -25,7 +25,8 @@ using ServiceNeeds = std::vector<Need>;
 std::string needs_command(const sdk::Context& context, const std::string& unit);
 
 // Asks the service, whose oldest process is `pid`. Omits the files on shared disks. The error message is
-// public. Its hint has the last output of the command, which may be secret.
+// public. Its hint has the last output of the command, which may be secret. The code is `corrupt` if the
+// service rejects its own configuration.
 Result<ServiceNeeds> list_needs(const std::string& command, const std::string& unit, pid_t pid,
                                 const KeepWaiting& keep_waiting);
 
