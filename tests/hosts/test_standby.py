@@ -177,7 +177,7 @@ def test_a_typo_in_the_configuration_of_every_node(site, kind, path, typo):
     service, owner = kind(site).protect(), site.nodes[0]
     for node in site.nodes:
         node.write(path, typo + "\n", "644")
-    assert any("its configuration has an error" in why for why in drill(service)["why"])
+    assert any("the configuration of the service has an error" in why for why in drill(service)["why"])
     assert service.health()["state"] == "not-protected"
     assert owner.run("holdfast node stop n1").returncode == 1 and service.is_served()
     assert re.search("upload.conf|shared_bufers", owner.sh("journalctl -u holdfastd"))
