@@ -2,6 +2,7 @@
 
 #include <future>
 #include <map>
+#include <nlohmann/json.hpp>
 
 #include "base/io/fingerprint.h"
 #include "base/time/clock.h"
@@ -106,6 +107,18 @@ bool DrillResult::has_passed() const {
   const auto is_standby = [](const Verdict& verdict) { return verdict.ready && !verdict.owner; };
   return protection.problem().empty() && (nodes.size() < 2 || std::ranges::any_of(nodes, is_standby)) &&
          std::ranges::all_of(nodes, [](const Verdict& verdict) { return verdict.ready || !verdict.may_own; });
+}
+
+client::Json to_json(const DrillResult& result) {
+  client::Json nodes = client::Json::array();
+  for (const auto& verdict : result.nodes)
+    nodes.push_back({{"node", verdict.node},
+                     {"owner", verdict.owner},
+                     {"ready", verdict.ready},
+                     {"may_own", verdict.may_own},
+                     {"why", verdict.why},
+                     {"notes", verdict.notes}});
+  return {{"ready", result.has_passed()}, {"problem", result.protection.problem()}, {"nodes", nodes}};
 }
 
 Result<DrillResult> drill(const Context& c, client::Client& client, const api::GroupStatus& group) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "holdfast/api_json.h"
 #include "holdfast/client.h"
 #include "ops/session/context.h"
 
@@ -25,6 +26,8 @@ struct DrillResult {
   // True if the service would survive, and each node that may own the group is ready.
   bool has_passed() const;
 };
+
+client::Json to_json(const DrillResult& result);
 
 // Repeats the checks of all nodes, and then asks holdfastd whether the service would survive.
 Result<DrillResult> drill(const Context& context, client::Client& client, const api::GroupStatus& group);

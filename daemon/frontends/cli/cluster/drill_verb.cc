@@ -77,19 +77,10 @@ std::string takeover_text(const Expected& expected) {
 }
 
 Json to_json(const std::string& group, const DrillResult& result, const std::optional<Expected>& time) {
-  Json nodes = Json::array();
-  for (const auto& v : result.nodes)
-    nodes.push_back({{"node", v.node},
-                     {"owner", v.owner},
-                     {"ready", v.ready},
-                     {"may_own", v.may_own},
-                     {"why", v.why},
-                     {"notes", v.notes}});
-  return {{"group", group},
-          {"ready", result.has_passed()},
-          {"problem", result.protection.problem()},
-          {"nodes", nodes},
-          {"takeover", to_json(time)}};
+  Json json = {{"group", group}};
+  json.update(ops::to_json(result));
+  json["takeover"] = to_json(time);
+  return json;
 }
 
 void print(std::ostream& out, const std::string& group, const DrillResult& result,

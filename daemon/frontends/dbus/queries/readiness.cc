@@ -78,18 +78,9 @@ Result<Json> drill_group(const ops::Context& context, client::Client& client, co
   if (group == status.groups().end())
     return fail(ErrorCode::not_found, fmt::format("Cannot drill group '{}': the group does not exist", name));
   HOLDFAST_TRY(const auto results, ops::drill(context, client, *group));
-  Json nodes = Json::array();
-  for (const auto& result : results.nodes)
-    nodes.push_back({{"node", result.node},
-                     {"owner", result.owner},
-                     {"ready", result.ready},
-                     {"may_own", result.may_own},
-                     {"why", result.why},
-                     {"notes", result.notes}});
-  return Json{{"ready", results.has_passed()},
-              {"problem", results.protection.problem()},
-              {"nodes", nodes},
-              {"warnings", ops::drill_targets(context, status, name)}};
+  Json json = ops::to_json(results);
+  json["warnings"] = ops::drill_targets(context, status, name);
+  return json;
 }
 
 }  // namespace holdfast::dbus
