@@ -65,7 +65,7 @@ inline constexpr TextField EnrollmentHash{"EnrollmentHash"}, CertificateRequest{
 inline constexpr ListField Unreachable{"Unreachable"}, ReadinessProblems{"Obstacles"},
     ReadinessNotes{"ReadinessNotes"}, FormerFingerprints{"FormerFingerprints"},
     ProtectionCodes{"ProtectionCodes"};
-// See model/state/evidence.h.
+// See model/condition/evidence.h.
 inline constexpr TextField CheckedGroups{"CheckedGroups"};
 inline constexpr NumberField CheckedJoins{"CheckedJoins"};
 // See model/state/connectivity.h.
