@@ -172,7 +172,8 @@ def test_a_need_that_the_owner_has_lost(site):
 @long
 @pytest.mark.parametrize("kind, path, typo", [
     (Nginx, "/etc/nginx/conf.d/upload.conf", "client_max_body_size 10m"),
-    (PostgreSQL, f"{PostgreSQL.config_directory}/conf.d/memory.conf", "shared_bufers = 1GB")])
+    (PostgreSQL, f"{PostgreSQL.config_directory}/conf.d/memory.conf", "shared_bufers = 1GB"),
+    (MariaDB, "/etc/mysql/mariadb.conf.d/60-own.cnf", "[mysqld]\nmax_conections = 500")])
 def test_a_typo_in_the_configuration_of_every_node(site, kind, path, typo):
     service, owner = kind(site).protect(), site.nodes[0]
     for node in site.nodes:
@@ -180,7 +181,7 @@ def test_a_typo_in_the_configuration_of_every_node(site, kind, path, typo):
     assert any("the configuration of the service has an error" in why for why in drill(service)["why"])
     assert service.health()["state"] == "not-protected"
     assert owner.run("holdfast node stop n1").returncode == 1 and service.is_served()
-    assert re.search("upload.conf|shared_bufers", owner.sh("journalctl -u holdfastd"))
+    assert re.search("upload.conf|shared_bufers|max_conections", owner.sh("journalctl -u holdfastd"))
     for node in site.nodes:
         node.sh(f"rm {path}")
     assert drill(service)["ready"]
