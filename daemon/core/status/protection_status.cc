@@ -44,7 +44,8 @@ void find_standbys(const ClusterContext& context, api::Status* status) {
     group.set_standby_problem(risk.text);
     // Without a finding, the health model takes a warning of the cause, or else this text.
     if (group.state_text().ends_with("Online") &&
-        (risk.is_of_quorum || risk.certainty == Risk::Certainty::unchecked || !risk.next.empty()))
+        (group.parallel() || risk.is_of_quorum || risk.certainty == Risk::Certainty::unchecked ||
+         !risk.next.empty()))
       *status->add_findings() = finding_for(*status, group.name(), risk);
   }
 }

@@ -130,14 +130,15 @@ class Assessor {
   }
 
   Assessment protection_of_instances() {
-    if (HealthProblem* problem = first_of(
-            {own(finding::no_standby), own(warning::new_resource_failed), own(finding::being_checked)}))
-      return unprotected(problem, "");
-    if (service_.instances.size() > 1)
+    const bool is_alone = service_.instances.size() < 2;
+    HealthProblem* const loss =
+        first_of({is_alone ? own(warning::resource_failed) : nullptr,
+                  is_alone ? own(finding::service_failing) : nullptr, absence_of_standbys()});
+    HealthProblem* const risk =
+        first_of({own(warning::new_resource_failed), own(finding::no_standby), own(finding::being_checked)});
+    if (!is_alone && risk == nullptr)
       return {ServiceState::is_protected, nullptr, "runs on " + some_names(service_.instances)};
-    return unprotected(
-        first_of({own(warning::resource_failed), own(finding::service_failing), absence_of_standbys()}),
-        "fewer than two instances are known to run");
+    return unprotected(first_of({loss, risk}), "fewer than two instances are known to run");
   }
 
   std::optional<Assessment> if_interrupted() {
@@ -270,7 +271,7 @@ class Assessor {
   bool has_standby_fields() const { return !group_.standby().empty() || !group_.standby_problem().empty(); }
 
   // Returns the absence of a node that leaves the service without another possible owner, or that makes the
-  // quorum depend on the witness of the owner. Returns null if there is none.
+  // quorum depend on the witness of a member. Returns null if there is none.
   HealthProblem* absence_of_standbys() const {
     const auto may_own = [&](const api::NodeStatus& node) {
       return node.name() != group_.owner() &&
@@ -286,9 +287,12 @@ class Assessor {
     const bool is_alone = of_cluster(warning::single_node) != nullptr;
     const bool has_candidate = std::ranges::any_of(
         status_.nodes(), [&](const auto& node) { return is_member(node) && may_own(node); });
-    const bool needs_owner = status_.quorum().spare_witnesses() == 0 && has_witness(group_.owner());
+    const bool needs_member = status_.quorum().spare_witnesses() == 0 &&
+                              std::ranges::any_of(status_.nodes(), [&](const auto& node) {
+                                return is_member(node) && has_witness(node.name());
+                              });
     for (const auto& node : status_.nodes())
-      if (is_alone || (!has_candidate && may_own(node)) || (needs_owner && has_witness(node.name())))
+      if (is_alone || (!has_candidate && may_own(node)) || (needs_member && has_witness(node.name())))
         if (HealthProblem* absence = problems_.absence_of(node.name())) return absence;
     return nullptr;
   }

@@ -157,8 +157,8 @@ std::string warnings_markdown() {
          "have their own levels.\n\n" +
          kinds_table(warning_kinds) +
          "\n## Findings\n"
-         "These codes appear only in `health.problems`, and cause an alert only if they keep a service "
-         "down.\n\n" +
+         "These codes appear only in `health.problems`. Except for `network-down`, they cause an alert only "
+         "if they keep a service down.\n\n" +
          kinds_table(finding_kinds);
 }
 

@@ -19,6 +19,12 @@ constexpr std::array absence_codes{warning::fence_failed, warning::fence_pending
                                    warning::node_fenced,  warning::node_down,      warning::node_stopped,
                                    warning::node_away,    warning::node_not_joined};
 
+std::string text_without_hint(const api::Warning& warning) {
+  const std::string& text = warning.text();
+  const std::string end = ". " + warning.next();
+  return text.ends_with(end) ? text.substr(0, text.size() - end.size()) : text;
+}
+
 }  // namespace
 
 bool is_member(const api::NodeStatus& node) {
@@ -65,8 +71,10 @@ ProblemList::ProblemList(const api::Status& status) {
     add_networks(status);
     return;
   }
-  for (const auto& group : status.groups())
+  for (const auto& group : status.groups()) {
     service_of_group_[group.name()] = group.instance_of().empty() ? group.name() : group.instance_of();
+    owner_of_group_[group.name()] = group.owner();
+  }
   for (const auto& resource : status.resources()) resources_[resource.name()] = &resource;
   for (const auto& found : warnings_of(status))
     if (found.code() != warning::node_not_ready) add(found);
@@ -99,10 +107,7 @@ HealthProblem* ProblemList::add(const std::string& code, const std::string& text
 }
 
 void ProblemList::add(const api::Warning& warning) {
-  std::string text = warning.text();
-  if (const std::string end = ". " + warning.next(); text.ends_with(end))
-    text.resize(text.size() - end.size());
-  HealthProblem* problem = add(warning.code(), text, warning.next());
+  HealthProblem* problem = add(warning.code(), text_without_hint(warning), warning.next());
   const auto resource = resources_.find(warning.resource());
   by_group_.insert(
       {{warning.code(),
@@ -121,14 +126,12 @@ void ProblemList::add_readiness_problems(const api::Status& status) {
     bool is_certain = false;
   };
   std::map<std::string, Affected> faults;
-  std::map<std::string, std::string> owners;
-  for (const auto& group : status.groups()) owners[group.name()] = group.owner();
   for (const auto& node : status.nodes())
     for (const auto& problem : node.readiness_problems()) {
       if (!is_member(node)) break;
       const auto found = resources_.find(resource_of(problem));
       const bool is_standby =
-          found != resources_.end() && owners[found->second->group()] != node.name() &&
+          found != resources_.end() && owner_of_group_[found->second->group()] != node.name() &&
           (found->second->possible_owners().empty() || is_in(node.name(), found->second->possible_owners()));
       if (!is_standby && !problem.resource().empty()) continue;
       Affected& affected = faults[problem.why()];
@@ -153,6 +156,7 @@ void ProblemList::add_readiness_problems(const api::Status& status) {
             hint);
     for (const auto& service : affected.services)
       by_group_.insert({{warning::node_not_ready, service}, problem});
+    for (const auto& node : affected.nodes) by_node_.insert({{warning::node_not_ready, node}, problem});
     for (const auto& one : affected.unready) unready_.push_back({one.node, one.resource, problem});
   }
 }
@@ -203,6 +207,7 @@ void ProblemList::merge_storage_problems(const api::Status& status) {
     if (array == nullptr) array = problem;
     if (array != problem) further.push_back("'" + disk.name() + "'");
     merge(problem, array);
+    merge(of_node(quorum_unreachable, owner_of_group_[disk.group()]), array);
   }
   if (!further.empty())
     array->text += further.size() == 1
@@ -263,6 +268,17 @@ HealthProblem* ProblemList::shown_cause_of(HealthProblem* problem) const {
     shown = cause->second;
   }
   return problem;
+}
+
+bool ProblemList::is_effect(const api::Warning& warning) const {
+  if (warning.code() != warning::node_not_ready) {
+    const auto found = by_text_.find(text_without_hint(warning));
+    return found != by_text_.end() && shown_cause_of(found->second) != found->second;
+  }
+  const auto [first, end] = by_node_.equal_range({warning.code(), warning.node()});
+  return first != end && std::all_of(first, end, [&](const auto& entry) {
+           return shown_cause_of(entry.second) != entry.second;
+         });
 }
 
 void ProblemList::explain_group(const std::string& group, HealthProblem* cause) {

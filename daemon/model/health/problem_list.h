@@ -38,6 +38,8 @@ class ProblemList {
   HealthProblem* absence_of(const std::string& node) const;
   // Returns the existing problem if it has the same text.
   HealthProblem* add(const std::string& code, const std::string& text, const std::string& next = {});
+  // True if the warning only follows from another problem, such as a lost login from a dead array.
+  bool is_effect(const api::Warning& warning) const;
   // Makes the warnings about the state of the group details of `cause`, unless they are a cause themselves.
   void explain_group(const std::string& group, HealthProblem* cause);
   // Returns the problems that are not a detail of another, worst first.
@@ -67,7 +69,7 @@ class ProblemList {
   std::map<const HealthProblem*, HealthProblem*> cause_of_;
   std::set<const HealthProblem*> merged_;  // These are details of their cause, even if they have services.
   std::vector<Unready> unready_;
-  std::map<std::string, std::string> service_of_group_;
+  std::map<std::string, std::string> service_of_group_, owner_of_group_;
   std::map<std::string, const api::ResourceStatus*> resources_;
 };
 

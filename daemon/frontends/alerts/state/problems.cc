@@ -6,7 +6,7 @@
 #include "base/text/shell_word.h"
 #include "holdfast/named.h"
 #include "model/codes/released_text.h"
-#include "model/health/health.h"
+#include "model/health/problem_list.h"
 
 namespace holdfast::alerts {
 namespace {
@@ -78,8 +78,17 @@ Problems problems_of(const api::Status& status) {
     their_resources.insert(group.resources().begin(), group.resources().end());
   }
   std::map<std::string, core::ServiceHealth> down;
-  for (const auto& service : core::assess_health(status).services)
+  const core::Health health = core::assess_health(status);
+  for (const auto& service : health.services)
     if (service.state == core::ServiceState::down) down[service.name] = service;
+  for (const auto& problem : health.problems)
+    if (problem.code == core::finding::network_down)
+      add_problem(warning_problem(status, core::make_warning(core::finding::network_down, {}, problem.text)),
+                  &problems);
+  const core::ProblemList causes(status);
+  std::set<std::string> blocking_disks;  // The alert of their service names them.
+  for (const auto& disk : status.resources())
+    if (core::is_silent(disk) && down.contains(disk.group())) blocking_disks.insert(disk.name());
   for (const auto& warning : core::warnings_of(status)) {
     if (warning.code() == core::warning::node_down)
       add_problem(make_problem(Onset::after_failover, Level::warning, "node", warning.node(),
@@ -88,7 +97,10 @@ Problems problems_of(const api::Status& status) {
                   &problems);
     else if (warning.code() == core::warning::group_offline)
       offline_groups.insert(warning.group());
-    else if (!is_expected(warning) && !repeats_failure(warning, failed_groups, their_resources) &&
+    else if (warning.code() == core::warning::resource_notice && blocking_disks.contains(warning.resource()))
+      continue;
+    else if (!is_expected(warning) && !causes.is_effect(warning) &&
+             !repeats_failure(warning, failed_groups, their_resources) &&
              !(warning.code() == core::warning::group_partly_online && down.contains(warning.group())))
       add_problem(warning_problem(status, warning), &problems);
   }

@@ -135,6 +135,26 @@ TEST_F(StoryTest, ASilentDiskIsAnErrorAtOnce) {
   EXPECT_EQ(look(1).at(0).level, Level::error);
 }
 
+TEST_F(StoryTest, TheEffectsOfALostCableHaveNoAlertsOfTheirOwn) {
+  status.set_phase("member");
+  for (const char* code :
+       {core::warning::login_failed, core::warning::quorum_unreachable, core::warning::quorum_paths_failed}) {
+    *status.add_warning_details() = core::make_warning(code, {.node = "n2"}, code);
+    status.add_warnings(code);
+  }
+  look(1);
+  const auto alerts = look(122);
+  ASSERT_THAT(alerts, SizeIs(1));
+  EXPECT_EQ(alerts[0].object, "quorum-unreachable/n2");
+}
+
+TEST_F(StoryTest, ANetworkThatStaysDownIsAnAlert) {
+  status.set_phase("member");
+  status.add_networks()->set_state("down");
+  EXPECT_THAT(look(1), IsEmpty());
+  EXPECT_EQ(look(122).at(0).object, "network-down");
+}
+
 TEST_F(StoryTest, ReportsDownGroupsAfterAMinute) {
   lose_n1();
   take_over(0, "Online");

@@ -123,6 +123,14 @@ TEST_F(HealthTest, ADeadArrayIsOneProblem) {
   EXPECT_EQ(health.services[1].cause, "resource 'b': the disk does not answer");
 }
 
+TEST_F(HealthTest, TheStorageCableOfTheOwnerIsOneProblem) {
+  add_resource("a", "physical-disk")->add_published("Unreachable=1");
+  warn(&status_, warning::quorum_unreachable, {.node = "n1"}, "n1 has no quorum LUN");
+  EXPECT_EQ(assess_health(status_).problems.size(), 1U);
+  warn(&status_, warning::quorum_unreachable, {.node = "n2"}, "n2 has no quorum LUN");
+  EXPECT_EQ(assess_health(status_).problems.size(), 2U);
+}
+
 TEST_F(HealthTest, APulledCableIsOneProblem) {
   add_resource("ip", "ip-address");
   status_.add_networks()->set_state("down");
