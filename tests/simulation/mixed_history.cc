@@ -230,6 +230,7 @@ class MixedHistory final : public Driver {
     phase_.has_fault = phase_.has_fault || is_fault;
     phase_.preview.reset();
     promised_.cancel();
+    promised_.forget_ended_faults();
     undisturbed_.causes.is_planned = false;
     undisturbed_.causes.stopping_node = 0;
     quiet_since_ = now();

@@ -16,10 +16,18 @@ bool survives_in(const api::Forecast& forecast, const std::string& service) {
   const auto is_homeless = [&](const auto& move) { return move.group() == service && move.to().empty(); };
   const auto warns = [&](const std::string& text) {
     return text.starts_with(fmt::format("group '{}' would", service)) &&
-           text.find("would restart") == std::string::npos;
+           !text.starts_with(fmt::format("group '{}' would restart", service));
   };
   return std::ranges::none_of(forecast.moves(), is_homeless) &&
          std::ranges::none_of(forecast.warnings(), warns);
+}
+
+std::string objections_in(const std::map<int, api::Forecast>& forecasts, const std::string& service) {
+  std::string text;
+  for (const auto& [node, forecast] : forecasts)
+    if (!survives_in(forecast, service))
+      text += fmt::format("; without n{}: {}", node, join(forecast.warnings(), "; "));
+  return text;
 }
 
 bool has_ready_standby(const api::Explanation& why) {
@@ -69,7 +77,21 @@ bool PromisedRule::has_unseen_fault(const std::string& service) const {
 void PromisedRule::note_failed_starts(const std::function<bool(int)>& disturbed) {
   for (int node = 1; node <= world_.nodes(); ++node)
     for (const auto& resource : std::exchange(world_.machine(node).failed_starts, {}))
-      if (!disturbed(node)) failed_starts_.emplace(node, resource);
+      if (!disturbed(node) && !is_missing_everywhere(resource)) failed_starts_.emplace(node, resource);
+  forget_ended_faults();
+}
+
+// A disk that no running node reaches counts against no node.
+bool PromisedRule::is_missing_everywhere(const std::string& resource) const {
+  for (int node = 1; node <= world_.nodes(); ++node)
+    if (services_.is_up(node) && !world_.machine(node).cannot_start.contains(resource)) return false;
+  return resource.starts_with("disk");
+}
+
+void PromisedRule::forget_ended_faults() {
+  for (int node = 1; node <= world_.nodes(); ++node)
+    std::erase_if(world_.machine(node).failed_starts,
+                  [&](const std::string& resource) { return !services_.has_resource(resource); });
   std::erase_if(failed_starts_, [&](const auto& entry) {
     return !world_.machine(entry.first).cannot_start.contains(entry.second) ||
            !services_.has_resource(entry.second);
@@ -118,8 +140,8 @@ void PromisedRule::record(int victim) {
       if (says_yes != is_protected && is_comparable)
         report_(fmt::format("Promised: {} {} the status", source,
                             says_yes ? "promises more than" : "promises less than"),
-                fmt::format("{} is {}: {}; {}", service.name, words_of(service.state), service.cause,
-                            why.protection().problem()));
+                fmt::format("{} is {}: {}; {}{}", service.name, words_of(service.state), service.cause,
+                            why.protection().problem(), objections_in(forecasts, service.name)));
     }
     if (const auto own = forecasts.find(victim); own != forecasts.end() && survives(*own))
       promise.sources.insert("whatif");

@@ -40,6 +40,8 @@ class PromisedRule {
   // Call it at each rest. The cluster must know the failed starts since the last rest, except those on the
   // `disturbed` nodes.
   void note_failed_starts(const std::function<bool(int)>& disturbed);
+  // Call it before each event. A new resource does not inherit the failures of a deleted one with its name.
+  void forget_ended_faults();
 
   PromiseCounts counts;
 
@@ -51,6 +53,7 @@ class PromisedRule {
   };
 
   bool runs(const std::string& service) const;
+  bool is_missing_everywhere(const std::string& resource) const;
   bool has_unseen_fault(const std::string& service) const;
   bool is_unseen(const Services::Group& group, const Services::Resource& resource, int node) const;
   std::map<int, api::Forecast> previews() const;

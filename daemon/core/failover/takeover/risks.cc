@@ -150,15 +150,20 @@ std::map<NodeId, Risk> Standbys::risks_of(const failover::GroupFacts& group) con
   const GroupVersion version = version_of_group(tree, group.name);
   const bool needs_evidence =
       version.needs_evidence && tree.get("cluster", cluster::FunctionalLevel) >= level_of_evidence;
+  const bool is_service =
+      failover::is_running(tree, group.name, now_.members) || failover::should_run(tree, group.name);
+  const uint32_t severity_at_owner =
+      now_.snapshot().own_connectivity(group.name, group.owner).current_severity;
   std::map<NodeId, Risk> risks;
   for (const auto& [node, standby] : members_) {
     if (node == group.owner) continue;
     std::optional<Risk> worst;
-    if (const auto wait = awaited_on(now_, group, node))
+    if (const auto wait = is_service ? awaited_on(now_, group, node) : std::nullopt)
       worst = Risk{wait->needs_command ? known : suspected, wait->wait_text()};
     keep_worst(&worst, readiness_risk(standby, wanted));
     if (const auto there = now_.snapshot().own_connectivity(group.name, node); there.severity != 0)
-      keep_worst(&worst, Risk{suspected, fmt::format("has poor connectivity ({})", there.why)});
+      keep_worst(&worst, Risk{there.current_severity > severity_at_owner ? known : suspected,
+                              fmt::format("has poor connectivity ({})", there.why)});
     if (failed_on.contains(node))
       keep_worst(&worst, Risk{suspected, fmt::format("has failed to run '{}'", group.name),
                               fmt::format("Correct the cause, then test it with: holdfast group move {} {}",

@@ -21,6 +21,18 @@ using failover::GroupFacts;
 using failover::Hindrance;
 using enum Risk::Certainty;
 
+namespace {
+
+// The groups still take room elsewhere, because they fail over when the maintenance expires.
+std::optional<Risk> maintenance_risk(const Tree& tree, NodeId lost) {
+  if (!in_maintenance(tree, lost)) return std::nullopt;
+  const std::string name = node_name(tree, lost);
+  return Risk{known, fmt::format("node '{}' is in maintenance, and its groups do not fail over", name),
+              fmt::format("Leave maintenance with: holdfast node maintenance {} --off", name)};
+}
+
+}  // namespace
+
 // One departure. The situation counts the supposed moves while this object exists.
 class Takeovers::Loss {
  public:
@@ -36,8 +48,8 @@ class Takeovers::Loss {
  private:
   struct Fate {
     Takeover takeover;
-    NodeSet possible;       // The nodes on which the group may try to start.
-    bool may_fail = false;  // It has a new node, but its start there has a risk.
+    NodeSet possible;               // The nodes on which the group may try to start.
+    std::optional<Risk> unsettled;  // Why the group may end up on another node than `takeover.to`.
     bool restarts = false, is_final = false;
   };
 
@@ -55,6 +67,7 @@ class Takeovers::Loss {
   void move(const GroupFacts& group, const Admission& admission, PlacementCause cause);
   void leave_lost_node(const std::string& name);
   void give_way(const Entry& group);
+  void take_freed_room(const std::string& name);
   void spread_failovers();
   void find_retried_groups();
   UnsuitableNodes nodes_of_retried_rivals(const std::string& name) const;
@@ -77,7 +90,7 @@ class Takeovers::Loss {
 };
 
 void Takeovers::Loss::find_retried_groups() {
-  for (const Entry& group : all_.groups_) {
+  for (const Entry& group : all_.groups()) {
     if (now_.relations().of(group.name).displaces.empty() &&
         tree_.find_value(group_path(group.name), group::AntiAffinityClassNames) == nullptr)
       continue;
@@ -113,11 +126,6 @@ Admission Takeovers::Loss::admit_departure(const GroupFacts& group) const {
     Admission admission = admit(now_, {MoveKind::drain, group.name, lost_});
     if (!admission || how_ == Departure::drain || tree_.get("cluster", cluster::DrainOnShutdown))
       return admission;
-  } else if (in_maintenance(tree_, group.owner)) {
-    const std::string owner = node_name(tree_, group.owner);
-    return {{},
-            fmt::format("node '{}' is in maintenance, and its groups do not fail over", owner),
-            fmt::format("Leave maintenance with: holdfast node maintenance {} --off", owner)};
   } else if (group.maintenance) {
     return {{},
             fmt::format("group '{}' is in maintenance, and does not fail over", group.name),
@@ -158,7 +166,8 @@ void Takeovers::Loss::leave_lost_node(const std::string& name) {
   move(group, admit_departure(group),
        how_ == Departure::failure ? PlacementCause::node_failure : PlacementCause::drain);
   if (Takeover& takeover = fates_[name].takeover; lost_.contains(group.owner)) {
-    auto risk = own_risk(now_, group, how_);
+    auto risk = how_ == Departure::failure ? maintenance_risk(tree_, group.owner) : std::nullopt;
+    keep_worst(&risk, own_risk(now_, group, how_));
     keep_worst(&risk, std::move(takeover.risk));
     takeover.risk = std::move(risk);
   }
@@ -167,7 +176,7 @@ void Takeovers::Loss::leave_lost_node(const std::string& name) {
 // A group on a remaining node leaves it for a rival, or follows its leader.
 void Takeovers::Loss::give_way(const Entry& group) {
   const failover::GroupLinks& links = now_.relations().of(group.name);
-  if ((links.apart_from.empty() && links.leader.empty()) || !now_.members.contains(group.owner) ||
+  if ((links.apart_from.empty() && links.leader.empty()) ||
       (links.leader.empty() && !now_.conditions().takes_room(group.name)))
     return;
   UnsuitableNodes taken = nodes_of_retried_rivals(group.name);
@@ -175,6 +184,12 @@ void Takeovers::Loss::give_way(const Entry& group) {
   const GroupFacts facts = failover::read_group(tree_, group.name);
   move(facts, admit(now_, {MoveKind::relation, group.name, lost_, {}, false, std::move(taken)}),
        PlacementCause::relation);
+}
+
+// A group without a node can get one when the related groups move.
+void Takeovers::Loss::take_freed_room(const std::string& name) {
+  if (how_ != Departure::failure || !failover::should_run(tree_, name)) return;
+  if (const Admission admission = admit(now_, {MoveKind::takeover, name, lost_})) assume(name, admission.to);
 }
 
 // The load of the nodes decides between equal candidates, and may have changed by the time of the failure.
@@ -231,8 +246,12 @@ void Takeovers::Loss::judge_destination(const GroupFacts& group, const Admission
                                 is_paused ? "Resume the node with: holdfast node resume " + node.name : ""});
   }
 
-  for (auto& [node, text] : nodes_of_retried_rivals(group.name))
+  for (auto& [node, text] : nodes_of_retried_rivals(group.name)) {
+    if (lost_.contains(node)) continue;
+    // The scheduler does not foresee the retry, so the group may go there first.
+    fate->unsettled = Risk{suspected, fmt::format("node '{}' {}", node_name(tree_, node), text)};
     risks.insert_or_assign(node, Risk{known, std::move(text)});
+  }
 
   // Follows the group from each first choice until it reaches a node without a risk.
   const auto awaits = [&](NodeId node) { return awaited_on(now_, group, node).has_value(); };
@@ -284,29 +303,31 @@ void Takeovers::Loss::judge_destination(const GroupFacts& group, const Admission
     worst = Risk{known, "the cluster has only one node", "Add a node. See: holdfast setup --help"};
   takeover.risk = std::move(worst);
   // With only one node left, the group has nowhere else to go.
-  fate->may_fail = admission && (now_.members - lost_).size() > 1;
+  if (admission && (now_.members - lost_).size() > 1) fate->unsettled = takeover.risk;
 }
 
-// A group that fails after the loss can go to any node, where the groups with ApartFrom must give way.
+// A group that fails after the loss can go to any node. The groups with SameNodeAs must follow, and the groups
+// with ApartFrom must give way.
 void Takeovers::Loss::spread_failovers() {
   const auto endanger = [&](const std::string& name, const Risk& risk) {
     fates_[name].restarts = true;
     keep_worst(&fates_[name].takeover.risk, risk);
   };
-  for (const Entry& group : all_.groups_) {
+  for (const Entry& group : all_.groups()) {
     const auto agent =
         all_.has_regroup_margin_ || is_lost(group) ? std::nullopt : regroup_risk(now_, group.name);
     const auto fate = fates_.find(group.name);
-    const bool may_fail = fate != fates_.end() && fate->second.may_fail;
-    if (!agent && !may_fail) continue;
-    Risk risk = agent ? *agent : *fate->second.takeover.risk;
-    if (!agent && risk.certainty != unchecked)
-      risk = {suspected,
-              fmt::format("group '{}' may fail over to its node (ApartFrom): {}", group.name, risk.text)};
+    if (!agent && (fate == fates_.end() || !fate->second.unsettled)) continue;
+    const Risk cause = agent ? *agent : *fate->second.unsettled;
+    const auto effect = [&](const char* words) {
+      if (agent || cause.certainty == unchecked) return cause;
+      return Risk{suspected, fmt::format("group '{}' may {}: {}", group.name, words, cause.text)};
+    };
     for (const auto& member : now_.relations().unit_of(group.name)) {
-      if (agent) endanger(member, risk);
+      if (agent || member != group.name) endanger(member, effect("move again (SameNodeAs)"));
       for (const auto& displaced : now_.relations().of(member).displaces)
-        for (const auto& name : now_.relations().unit_of(displaced)) endanger(name, risk);
+        for (const auto& name : now_.relations().unit_of(displaced))
+          endanger(name, effect("fail over to its node (ApartFrom)"));
     }
   }
 }
@@ -384,18 +405,22 @@ std::map<std::string, Takeover> Takeovers::Loss::play() {
     return is_lost(group) && now_.relations().of(group.name).definition.empty();
   };
   if (how_ == Departure::failure) find_retried_groups();
-  for (const Entry& group : all_.groups_)
+  for (const Entry& group : all_.groups())
     if (how_ == Departure::failure && moves(group)) assume(group.name, {});
-  for (const Entry& group : all_.groups_)
+  for (const Entry& group : all_.groups())
     if (moves(group))
       leave_lost_node(group.name);
-    else if (now_.relations().contains(group.name) && now_.relations().of(group.name).definition.empty())
+    else if (!now_.relations().contains(group.name) || !now_.relations().of(group.name).definition.empty())
+      continue;
+    else if (now_.members.contains(group.owner))
       give_way(group);
+    else
+      take_freed_room(group.name);
 
   if (how_ == Departure::failure) spread_failovers();
 
   std::map<std::string, Takeover> found;
-  for (const Entry& group : all_.groups_) {
+  for (const Entry& group : all_.groups()) {
     const failover::GroupLinks& links = now_.relations().of(group.name);
     if (!links.definition.empty() || (!fates_.contains(group.name) && !now_.relations().contains(group.name)))
       continue;
@@ -414,7 +439,10 @@ std::map<std::string, Takeover> Takeovers::Loss::play() {
 }
 
 Takeovers::Takeovers(ClusterContext context)
-    : now_(std::move(context)), has_regroup_margin_(has_margin_for_regroup(timing_from(now_.tree))) {
+    : now_(std::move(context)), has_regroup_margin_(has_margin_for_regroup(timing_from(now_.tree))) {}
+
+const std::vector<Takeovers::Entry>& Takeovers::groups() {
+  if (!groups_.empty()) return groups_;
   std::vector<std::tuple<size_t, int64_t, std::string>> order;
   now_.tree.visit_children("groups", [&](std::string_view name, const Tree::Key& key) {
     order.emplace_back(now_.relations().of(name).depth, -static_cast<int64_t>(key.get(group::Priority)),
@@ -424,13 +452,14 @@ Takeovers::Takeovers(ClusterContext context)
   for (const auto& [depth, priority, name] : order)
     groups_.push_back(
         {name, NodeId{now_.tree.get(group_path(name), group::Owner)}, now_.snapshot().next_owner_of(name)});
+  return groups_;
 }
 
 std::map<std::string, Takeover> Takeovers::after(NodeSet lost, Departure how) {
   const auto quorum = how == Departure::failure ? quorum_risk(now_, lost, how) : std::nullopt;
   if (!quorum) return Loss(*this, lost, how).play();
   std::map<std::string, Takeover> found;
-  for (const Entry& group : groups_)
+  for (const Entry& group : groups())
     if (now_.relations().of(group.name).definition.empty()) found[group.name] = {true, {}, quorum};
   return found;
 }

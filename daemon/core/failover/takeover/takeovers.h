@@ -38,13 +38,15 @@ class Takeovers {
     std::string name;
     NodeId owner, next_owner;
   };
+  // In the order of the scheduler. Call it before the first supposed move.
+  const std::vector<Entry>& groups();
   const std::map<std::string, Takeover>& after_failure_of(NodeId node);
   const std::optional<Risk>& quorum_risk_of(NodeId node);
 
   Situation now_;
   const Standbys standbys_{now_};
   bool has_regroup_margin_;
-  std::vector<Entry> groups_;  // in the order of the scheduler
+  std::vector<Entry> groups_;
   std::map<NodeId, std::map<std::string, Takeover>> failures_;
   std::map<NodeId, std::optional<Risk>> quorum_risks_;
 };
