@@ -129,6 +129,22 @@ Status Planner::group_set() {
   return set_parallel();
 }
 
+// A risk of the target only warns, because the group can come back.
+Status Planner::accept_move(const Situation& now, const std::string& group, const NodeRecord& target) {
+  const failover::GroupFacts facts = failover::read_group(tree_, group);
+  if (const auto own = own_risk(now, facts, Departure::drain);
+      own && own->certainty == Risk::Certainty::known) {
+    if (!command_.force())
+      return refuse(ErrorCode::busy, own->text, "Correct that. To move the group anyway, add --force");
+    add_warning(own->text);
+  }
+  const auto risks = Standbys(now).risks_of(facts);
+  if (const auto risk = risks.find(target.id);
+      risk != risks.end() && risk->second.certainty == Risk::Certainty::known)
+    add_warning(fmt::format("node '{}' {}", target.name, risk->second.text));
+  return {};
+}
+
 Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   std::string key = group_path(group);
   const Situation now = situation();
@@ -148,10 +164,7 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
                                     shell_word(object_))
                       : fmt::format("Choose one of: {}", quoted_list(able)));
   }
-  const auto risks = Standbys(now).risks_of(failover::read_group(tree_, group));
-  if (const auto risk = risks.find(target.id);
-      risk != risks.end() && risk->second.certainty == Risk::Certainty::known)
-    add_warning(fmt::format("node '{}' {}", target.name, risk->second.text));
+  RETURN_IF_ERROR(accept_move(now, group, target));
   uint64_t under_way = tree_.get(key, group::MoveTo);
   if (under_way && under_way != target.id.value && !command_.force())
     return refuse(ErrorCode::busy,

@@ -85,6 +85,7 @@ class Planner {
   void keep_chosen_node(const std::string& key);
   bool needs_another_owner(NodeId owner) const;
   void check_failback_window(const std::string& key);
+  Status accept_move(const Situation& now, const std::string& group, const NodeRecord& target);
   Status start_move(const std::string& group, const NodeRecord& target);
   // plan_relations.cc
   Status plan_with_relations(Status (Planner::*plan_verb)());

@@ -31,7 +31,8 @@ void add_properties(CLI::App* v, const std::shared_ptr<ChangeOptions>& o, bool c
 
 void add_no_hold(CLI::App* v, ChangeOptions* o) {
   v->add_flag("--no-hold", o->no_hold,
-              "Return when the moved groups are online, and not after they have run for 10 s");
+              "Return when the moved groups are online, and not after they have run for 10 s. A node that "
+              "stops then takes no failed group back");
 }
 
 void show(Registry& r, CLI::App* parent, const char* help, int (*list)(Context&, const NoOptions&),

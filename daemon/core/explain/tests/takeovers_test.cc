@@ -7,6 +7,7 @@
 #include "core/commands/tests/test_cluster.h"
 #include "core/explain/forecast.h"
 #include "core/failover/placement/start_hindrance.h"
+#include "proto/published.h"
 
 namespace holdfast::core {
 namespace {
@@ -157,6 +158,22 @@ TEST_F(TakeoverTest, AKnownProblemRefusesAndAPastFailureWarns) {
                 HasSubstr("node 'n2' is not ready for resource 'db': the program is missing"));
     EXPECT_THAT(plan(asked.force())->warnings, ElementsAre(HasSubstr("would not continue")));
   }
+}
+
+TEST_F(TakeoverTest, AMoveIsRefusedIfTheGroupMayNotStartAgain) {
+  add("db", 1);
+  Asked move(C::GROUP_MOVE, "db", "n2");
+  change(Edit().set(resource_path("db"), resource::Published,
+                    std::vector{std::string(published_name::start_problem) + "=the program is missing"}));
+  EXPECT_THAT(refusal_of(move), HasSubstr("may not start again"));
+  EXPECT_THAT(plan(move.force())->warnings, ElementsAre(HasSubstr("may not start again")));
+}
+
+TEST_F(TakeoverTest, AnOfflineGroupWaitsForNoDependency) {
+  add("dns", 1);
+  add("app", 1, {{"Dependencies", "dns"}});
+  for (const char* name : {"app", "dns"}) stop(name);
+  EXPECT_EQ(problem_of("app"), "");
 }
 
 TEST_F(TakeoverTest, TheQuorumRefusesAStopAndWarnsADrain) {

@@ -147,6 +147,7 @@ TEST(NamedCommands, Exist) {
 TEST(NamedCommands, WhatForceIsAdvisedForTakesIt) {
   const std::map<std::string, std::vector<const char*>> parts = {
       {"start_move", {"group move"}},
+      {"accept_move", {"group move"}},
       {"remove_relations_to_group", {"group delete"}},
       {"check_required_groups", {"group online"}},
       {"node_confirm_off", {"node maintenance"}},
