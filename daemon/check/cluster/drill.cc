@@ -160,7 +160,12 @@ Result<DrillResult> drill(const Context& c, client::Client& client, const api::G
   std::vector<Verdict> out;
   out.reserve(answers.size());
   for (auto& answer : answers) out.push_back(answer.get());
-  HOLDFAST_TRY(const auto current, current_explanation(client, group, out));
+  const auto agrees = [&](const api::NodeReason& node) {
+    return node.problem().empty() || !std::ranges::find(out, node.node(), &Verdict::node)->ready;
+  };
+  // Asking again is expensive, and can only remove an outdated problem from the answer for an offline group.
+  const bool is_final = group.state_text() == "Offline" && std::ranges::all_of(explanation.nodes(), agrees);
+  HOLDFAST_TRY(const auto current, is_final ? explanation : current_explanation(client, group, out));
   for (auto& verdict : out) {
     if (verdict.owner) {
       verdict.notes = owner_notes;

@@ -221,7 +221,7 @@ Result<api::Explanation> explain(const ClusterContext& around, const api::WhyReq
     explain_protection(takeovers, group, &out);
     return out;
   }
-  explain_relations(around, group, &out);
+  explain_relations(now, group, &out);
   if (!online) {
     if (const auto hindrance = start_hindrance(now, group)) {
       const bool has_failed = hindrance->kind == failover::Hindrance::Kind::failed;

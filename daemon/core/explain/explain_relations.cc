@@ -8,9 +8,9 @@
 
 namespace holdfast::core {
 
-void explain_relations(const ClusterContext& around, const std::string& group, api::Explanation* out) {
+void explain_relations(const Situation& around, const std::string& group, api::Explanation* out) {
   const Tree& tree = around.tree;
-  const failover::Relations relations(tree);
+  const failover::Relations& relations = around.relations();
   if (!relations.contains(group) || failover::is_parallel(tree, group)) return;
   failover::RelationState state(tree, relations, around.members, around.wall_ms);
   const auto facts = failover::read_group(tree, group);
