@@ -22,7 +22,7 @@ bool survives_in(const api::Forecast& forecast, const std::string& service) {
          std::ranges::none_of(forecast.warnings(), warns);
 }
 
-std::string objections_in(const std::map<int, api::Forecast>& forecasts, const std::string& service) {
+std::string warnings_in(const std::map<int, api::Forecast>& forecasts, const std::string& service) {
   std::string text;
   for (const auto& [node, forecast] : forecasts)
     if (!survives_in(forecast, service))
@@ -141,7 +141,7 @@ void PromisedRule::record(int victim) {
         report_(fmt::format("Promised: {} {} the status", source,
                             says_yes ? "promises more than" : "promises less than"),
                 fmt::format("{} is {}: {}; {}{}", service.name, words_of(service.state), service.cause,
-                            why.protection().problem(), objections_in(forecasts, service.name)));
+                            why.protection().problem(), warnings_in(forecasts, service.name)));
     }
     if (const auto own = forecasts.find(victim); own != forecasts.end() && survives(*own))
       promise.sources.insert("whatif");
