@@ -79,6 +79,7 @@ struct ResourceLife {
     enum class Event : uint8_t { awaited, fired, told } event = Event::awaited;
     Instant event_deadline;  // fired: another call may delay the question for its reason so long
     Instant looks_alive_at, is_alive_at, review_at;
+    int thorough_checks = 0;       // since the start, up to `early_checks`
     uint32_t failed_checks = 0;    // tolerated in a row
     bool thorough_failed = false;  // a quick check that passes does not end the row
     std::string said;              // when it came online

@@ -26,7 +26,10 @@ bool Resource::follows_update() const {
 }
 
 Instant Resource::next_is_alive(Instant now) const {
-  return next_check(now, follows_update() ? update_check_interval : is_alive_every_);
+  const Duration every = follows_update() ? update_check_interval : is_alive_every_;
+  const auto* up = std::get_if<Up>(&life_);
+  const bool is_new = up == nullptr || up->thorough_checks < early_checks;
+  return next_check(now, is_new ? std::min(every, early_check_interval) : every);
 }
 
 void Resource::check(Instant now) {
@@ -50,7 +53,10 @@ void Resource::finished_check(Step step, const Outcome& outcome, Instant now) {
   if (up == nullptr) return;
   // A stop by a package update is not a failure.
   if (step == Step::event && outcome.code == HOLDFAST_OK && follows_update()) step = Step::is_alive;
-  if (step == Step::is_alive) up->is_alive_at = std::min(up->is_alive_at, next_is_alive(now));
+  if (step == Step::is_alive) {
+    up->thorough_checks = std::min(up->thorough_checks + 1, early_checks);
+    up->is_alive_at = std::min(up->is_alive_at, next_is_alive(now));
+  }
   up->looks_alive_at = next_check(now, looks_alive_every_);
   if (outcome.code == HOLDFAST_OK && step != Step::event) {
     if (step == Step::is_alive) up->thorough_failed = false;

@@ -267,6 +267,17 @@ TEST(Monitor, ChecksArePolled) {
   }
 }
 
+TEST(Monitor, TheFirstThoroughCheckDoesNotWaitForALongInterval) {
+  MonitorProcess m({});
+  m.run(Order::OPEN, "r", "actor");
+  m.run(Order::ONLINE, "r", "", {}, [](Order& o) {
+    o.set_looks_alive_ms(3'600'000);
+    o.set_is_alive_ms(3'600'000);
+  });
+  m.run(Order::CONTROL, "r", "", {}, [](Order& o) { o.set_control("fail-check"); });
+  EXPECT_TRUE(m.wait_state("r", State::FAILED));
+}
+
 TEST(Monitor, AHangingCheckIsAFailure) {
   MonitorProcess m({});
   Parameters p = {{"IsAlive", "hang"}};
