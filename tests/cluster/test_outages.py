@@ -97,6 +97,22 @@ def test_a_crash_loop_is_down_on_every_node_and_a_single_crash_is_not():
         wait_for("the service runs", lambda: state_of(n2, "db") in ("protected", "not-protected"), 60)
 
 
+def test_a_dependent_stays_down_while_its_required_group_keeps_crashing():
+    with Cluster(1) as c:
+        (n1,) = c.nodes
+        for name, settings, command in ("db", [], "/bin/sleep 2"), ("app", ["Requires=db"], "/bin/sleep 100000"):
+            n1.cli("group", "create", name, "PersistentState=0", *settings)
+            n1.cli("resource", "create", name, "--group", name, "--type", "generic-program", f"CommandLine={command}", "RestartThreshold=100")
+            n1.cli("group", "online", name)
+        wait_for("db is down", lambda: state_of(n1, "db") == "down")
+
+        def runs_again():
+            status = n1.status()
+            return all(group["state_text"] == "Online" for group in status["groups"]) and status
+
+        assert [service["state"] for service in wait_for("both groups run again", runs_again)["health"]["services"]] == ["down", "down"]
+
+
 def test_a_takeover_is_never_only_partly_online():
     with Cluster(2) as c:
         n1, n2 = c.nodes

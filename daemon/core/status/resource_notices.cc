@@ -57,18 +57,25 @@ void add_readiness_notes(const Tree& tree, NodeId node, api::Status* status) {
 }
 
 void add_outage(const Tree& tree, const api::GroupStatus& group, api::Status* status) {
+  const auto add = [&](const std::string& failing, const NodeFailure& outage) {
+    *status->add_findings() =
+        make_warning(finding::service_failing, {.group = group.name()},
+                     fmt::format("group '{}' has not run for {} s since {}", failing,
+                                 proven_after.ms() / 1000, outage.cause),
+                     "Show the details with: holdfast why group " + shell_word(failing));
+  };
   const NodeFailure outage = present_outage(tree, group.name());
   const bool runs = group.state() == static_cast<int32_t>(GroupState::online);
   // The group was Failed before a failover, even if that was its first failure.
   const bool fails_over = outage.phase == OutagePhase::first_failure && !runs &&
                           group.owner_cause() == owner_cause::resource &&
                           group.owner() != node_name(tree, outage.node);
-  if (outage.phase != OutagePhase::down && !fails_over) return;
-  *status->add_findings() =
-      make_warning(finding::service_failing, {.group = group.name()},
-                   fmt::format("group '{}' has not run for {} s since {}", group.name(),
-                               proven_after.ms() / 1000, outage.cause),
-                   "Show the details with: holdfast why group " + shell_word(group.name()));
+  if (outage.phase == OutagePhase::down || fails_over) return add(group.name(), outage);
+  // A dependent stops with each failure of a required group, unless the dependent is in maintenance.
+  if (!runs || group.maintenance()) return;
+  for (const auto& required : tree.get(group_path(group.name()), group::Requires))
+    if (const NodeFailure other = present_outage(tree, required); other.phase == OutagePhase::down)
+      return add(required, other);
 }
 
 bool warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string& group,
