@@ -273,6 +273,10 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
     if (homeless) warnings.erase(group);  // Its row says so.
     move->set_to(homeless ? "" : node_name(now, to));
     move->set_reason(now.get(key, group::Reason));
+    // The scheduler stores no new reason for a group that it must leave alone.
+    if (const auto outage = std::ranges::find(out.outages(), group, &api::ForecastOutage::group);
+        homeless && outage != out.outages().end() && move->reason() == around.tree.get(key, group::Reason))
+      move->set_reason(outage->cause());
     if (const auto time = lost.contains(from) && !homeless
                               ? expected_failover(around.tree, timing, around.tree.resources_of(group))
                               : std::nullopt)

@@ -283,7 +283,8 @@ bool ProblemList::is_effect(const api::Warning& warning) const {
 
 void ProblemList::explain_group(const std::string& group, HealthProblem* cause) {
   using namespace warning;
-  if (is_in(cause->code, absence_codes) || cause->severity == Severity::critical)
+  if (is_in(cause->code, absence_codes) || cause->severity == Severity::critical ||
+      is_in(cause->code, std::array{cluster_maintenance, node_maintenance}))
     for (auto [effect, end] = by_group_.equal_range({finding::no_standby, group}); effect != end; ++effect)
       if (effect->second->code == finding::no_standby) cause_of_.try_emplace(effect->second, cause);
   for (const char* code :

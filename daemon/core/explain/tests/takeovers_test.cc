@@ -169,6 +169,14 @@ TEST_F(TakeoverTest, AMoveIsRefusedIfTheGroupMayNotStartAgain) {
   EXPECT_THAT(plan(move.force())->warnings, ElementsAre(HasSubstr("may not start again")));
 }
 
+TEST_F(TakeoverTest, APreviewNamesTheMaintenanceThatPreventsAFailover) {
+  add("db", 1);
+  must(Asked(C::CLUSTER_MAINTENANCE, "group:db").with("Maintenance", "1"));
+  api::WhatIf supposed;
+  supposed.add_fail("n1");
+  EXPECT_THAT(forecast(context(), supposed, "root")->moves(0).reason(), HasSubstr("is in maintenance"));
+}
+
 TEST_F(TakeoverTest, AnOfflineGroupWaitsForNoDependency) {
   add("dns", 1);
   add("app", 1, {{"Dependencies", "dns"}});

@@ -129,7 +129,7 @@ Admission Takeovers::Loss::admit_departure(const GroupFacts& group) const {
   } else if (group.maintenance) {
     return {{},
             fmt::format("group '{}' is in maintenance, and does not fail over", group.name),
-            "Show the details with: holdfast status"};
+            "Leave maintenance. See: holdfast cluster maintenance --help"};
   } else if (group.moving()) {
     if (Admission admission = admit(now_, {MoveKind::underway, group.name, lost_, group.move_to}))
       return admission;

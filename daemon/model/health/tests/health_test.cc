@@ -107,6 +107,13 @@ TEST_F(HealthTest, ADeadNodeWithAWitnessIsOneProblem) {
   EXPECT_EQ(health.services[0].cause, "n2 is down");
 }
 
+TEST_F(HealthTest, TheMaintenanceOfTheClusterIsOneProblem) {
+  warn(&status_, warning::cluster_maintenance, {}, "in maintenance");
+  for (const char* name : {"db", "web"})
+    *status_.add_findings() = make_warning(finding::no_standby, {.group = name}, name);
+  EXPECT_EQ(assess_health(status_).problems.size(), 1U);
+}
+
 TEST_F(HealthTest, ADeadArrayIsOneProblem) {
   add_resource("a", "physical-disk")->add_published("Unreachable=1");
   add_resource("b", "physical-disk", "web")->add_published("Unreachable=1");
