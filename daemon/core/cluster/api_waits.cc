@@ -90,7 +90,9 @@ bool ApiHandler::continue_drain(Waiting& w, const WaitResult& result) {
 
 void ApiHandler::finish_drain(Waiting& w, const WaitResult& result) {
   Call& call = w.call;
-  if (!around_.core.tree().get(node_path(w.plan.wait.node), node::Draining))
+  // An earlier `node stop` of the same node ends the drain too.
+  const Tree::Key& key = around_.core.tree().key(node_path(w.plan.wait.node));
+  if (!key.get(node::Draining) && !key.get(node::Stopping))
     return answer_error(call.client, call.id,
                         {ErrorCode::io, 0, fmt::format("Cannot {}: the node was resumed", w.plan.cause),
                          "Check the state with: holdfast cluster status"});
