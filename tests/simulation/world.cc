@@ -346,8 +346,12 @@ void World::disk_acquired(Target& target, int node, const std::string& resource,
   before = resource;
   if (core != nullptr) {
     const std::string group = core->tree().get(core::resource_path(resource), core::resource::Group);
-    const std::string previous = group.empty() ? "" : std::exchange(group_of_disk_[&target], group);
-    if (!previous.empty() && previous != group) checker_.changed_group(&target);
+    // A group that is created again counts its generations from 1, and KeyOffset keeps its keys growing.
+    const std::string series =
+        group + "/" +
+        std::to_string(core->tree().get(core::resource_path(resource), core::resource::KeyOffset));
+    const std::string previous = group.empty() ? "" : std::exchange(group_of_disk_[&target], series);
+    if (!previous.empty() && previous != series) checker_.changed_group(&target);
   }
   if (target.lun.kind().is_nvme() && target.boots() == 0 && !target.lun.flying().empty())
     checker_.broken("I3: node " + number(node) + " acquired an NVMe disk while a write is in flight");
