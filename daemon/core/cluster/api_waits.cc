@@ -14,6 +14,12 @@ namespace {
 constexpr Duration leave_allowance = Duration::seconds(5);
 constexpr Duration background_drain_max = Duration::seconds(3600);
 
+bool all_nodes_stop(const Tree& tree, NodeSet members) {
+  for (const NodeId node : members)
+    if (!tree.get(node_path(node), node::Stopping)) return false;
+  return true;
+}
+
 }  // namespace
 
 void ApiHandler::send_progress(const Call& call, std::string text) {
@@ -172,7 +178,10 @@ bool ApiHandler::judge_waiting(Waiting& w) {
   const Call& call = w.call;
   const Membership& membership = around_.core.membership();
   WaitResult verdict;
-  if (call.command.wait_ms() == 0 || w.plan.wait.kind == Wait::Kind::nothing)
+  // During a shutdown of the cluster, no group will run elsewhere.
+  const bool is_overtaken =
+      call.stage == Call::Stage::draining && all_nodes_stop(around_.core.tree(), membership.view().set());
+  if (call.command.wait_ms() == 0 || w.plan.wait.kind == Wait::Kind::nothing || is_overtaken)
     verdict.kind = WaitResult::Kind::reached;
   else if (stops_this_node(w.plan.wait))  // close() answers when the node has left.
     verdict = judge(around_.core.tree(), membership.view().set(), w.plan.wait);
