@@ -36,7 +36,12 @@ void Executor::note_failure(const failover::ResourceFacts& resource, const Local
     return;
   const bool asks_for_failover =
       local.machine.is<Machine::Exhausted>() && failover::failure_moves_group(tree, group, resource);
-  if (failover::is_unproven(tree, resource.name) && !asks_for_failover) return;
+  // The group runs without a new resource, but will need that resource once it has run on another node.
+  if (failover::is_unproven(tree, resource.name) && !asks_for_failover) {
+    if (!is_excused && own_failure(group.name).wall_ms == 0 && outage_phase(group.name) == OutagePhase::none)
+      last_failures_[group.name] = {now, NodeFailure{host_.self(), host_.wall_time_ms()}};
+    return;
+  }
   if (const std::string mirror = failover::mirror_of(tree, resource.name); !mirror.empty()) {
     const auto is_exhausted = [&](const std::string& half) {
       const auto found = locals_.find(half);
@@ -75,19 +80,21 @@ bool Executor::add_failure(Edit& edit, const GroupRun& run, Instant now) {
     return set_node_failure(tree, group.name, own, &edit);
   }
   if (own.wall_ms == 0 && outage_phase(group.name) == OutagePhase::none) return false;
-  bool is_wanted = false, has_run = run.may_run && !group.failed;
+  bool is_wanted = false, is_complete = true, has_run = run.may_run && !group.failed;
   for (size_t i = 0; i < run.resources.size(); ++i) {
     const Local& local = *run.locals[i];
-    if (run.switched_off[i] || !run.resources[i].other_half.empty() ||
-        failover::is_unproven(tree, run.resources[i].name))
+    if (run.switched_off[i] || !run.resources[i].other_half.empty()) continue;
+    if (failover::is_unproven(tree, run.resources[i].name)) {
+      is_complete = is_complete && local.machine.is<Machine::Online>();
       continue;
+    }
     is_wanted = true;
     has_run = has_run && has_lasted(local, proven_after, now) &&
               published_value(local.machine.published(), published_name::failed_check).empty();
   }
   // A group that is set to stay offline has no outage, but has not run either.
   if (has_run || !is_wanted)
-    set_node_failure(tree, group.name, {own.node, is_wanted ? 0 : own.wall_ms}, &edit);
+    set_node_failure(tree, group.name, {own.node, is_wanted && is_complete ? 0 : own.wall_ms}, &edit);
   return false;
 }
 
