@@ -35,8 +35,8 @@ def test_a_node_stays_if_the_other_node_lacks_a_path(rooms):
     _, n1, n2, outside = rooms
     outside.cut_off(n2)
     wait_for("the preview warns", lambda: "majority" in local(n1, "whatif", "--fail", "n1", check=False).stdout, 30)
-    for command in (["stop", "n1"], ["evict", "n1", "--force"]):
-        assert "needs the witness" in local(n2, "node", *command, check=False).stderr
+    assert "no majority without node 'n1'" in local(n2, "node", "stop", "n1", check=False).stderr
+    assert "needs the witness" in local(n2, "node", "evict", "n1", "--force", check=False).stderr
 
 
 def test_a_witness_url_with_the_address_of_a_node_protects_that_node():
