@@ -72,7 +72,7 @@ Status DataFile::open() {
   file_ = Descriptor(::open(path_.c_str(), O_RDWR | O_CLOEXEC));
   if (file_.get() < 0) return file_error("open", path_);
   // The previous process may have been killed between a write and its sync.
-  if (fdatasync(file_.get()) != 0) return close_after(file_error("sync", path_).value());
+  RETURN_IF_ERROR(sync());
   std::string key(8, '\0');
   RETURN_IF_ERROR(read(data_bytes, &key));
   holder_key_ = get_le(as_u8(key), 8);
@@ -88,17 +88,23 @@ Status DataFile::read(uint64_t offset, std::string* bytes) {
 
 Status DataFile::write(uint64_t offset, const std::string& bytes) {
   errno = ENOSPC;  // for a short write
-  if (pwrite(file_.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset)) == std::ssize(bytes) &&
-      fdatasync(file_.get()) == 0)
+  if (pwrite(file_.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset)) == std::ssize(bytes))
     return {};
   return close_after(file_error("write", path_).value());
 }
 
+Status DataFile::sync() {
+  return fdatasync(file_.get()) == 0 ? Status() : close_after(file_error("sync", path_).value());
+}
+
+// A power cut can bring back the previous key, if the new holder has completed no write. It also ends all
+// sessions, so the next writer must preempt that key and read the superblock.
 Status DataFile::set_holder(uint64_t session, uint64_t key) {
   if (key != holder_key_) {
     std::string bytes(8, '\0');
     put_le(as_u8(bytes), key, 8);
     RETURN_IF_ERROR(write(data_bytes, bytes));
+    if (key == 0) RETURN_IF_ERROR(sync());  // no write follows
   }
   holder_key_ = key;
   holder_session_ = key == 0 ? 0 : session;
@@ -146,7 +152,8 @@ Status DataFile::run(uint64_t session, const Request& request, Reply* reply) {
     case Request::WRITE:
       RETURN_IF_ERROR(check_range(request.offset_bytes(), request.data().size()));
       if (session != holder_session_) return conflict();
-      return write(request.offset_bytes(), request.data());
+      RETURN_IF_ERROR(write(request.offset_bytes(), request.data()));
+      return sync();
     default:
       return fail(ErrorCode::unsupported,
                   fmt::format("request {} is not supported", static_cast<int>(request.kind())));

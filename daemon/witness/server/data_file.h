@@ -17,8 +17,7 @@ class DataFile {
  public:
   explicit DataFile(std::string path) : path_(std::move(path)) {}
 
-  // `session` is never 0, and starts with OPEN. Every change is durable on return. An I/O error closes all
-  // sessions, and has the code connection_lost.
+  // `session` is never 0, and starts with OPEN. A write is durable on return, and a new key is durable with the next write. An I/O error closes all sessions, and has the code connection_lost.
   Status execute(uint64_t session, const Request& request, Reply* reply);
   void close_session(uint64_t session) { keys_.erase(session); }
   void close();
@@ -31,6 +30,7 @@ class DataFile {
   Status set_holder(uint64_t session, uint64_t key);
   Status read(uint64_t offset, std::string* bytes);
   Status write(uint64_t offset, const std::string& bytes);
+  Status sync();
   Status close_after(Error error);
 
   const std::string path_;
