@@ -54,6 +54,7 @@ struct LunResult {
   ErrorCode code = ErrorCode::ok;
   std::string message;
   std::string data;                         // read
+  uint64_t open_count = 0;                  // read: grows with the sessions of all clients; 0 if unknown
   ReservationKey holder;                    // read_reservation: 0 = none
   bool write_exclusive = false;             // read_reservation: of type 1
   bool holder_known = false;                // the reservation was read

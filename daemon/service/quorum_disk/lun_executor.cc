@@ -91,6 +91,7 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
     case LunOp::Kind::read:
       r.data.resize(op.size_bytes);
       take(lun.read(op.offset_bytes, r.data.data(), r.data.size(), op.deadline));
+      r.open_count = witness::open_count(lun);
       break;
     case LunOp::Kind::write: {
       const uint64_t attentions = lun.unit_attention_count();

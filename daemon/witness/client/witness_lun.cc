@@ -37,6 +37,7 @@ class WitnessLun final : public scsi::Lun {
   bool is_open() const override { return connection_.has_value(); }
   uint64_t size_bytes() const override { return size_bytes_; }
   ReservationKey holder() const { return holder_; }
+  uint64_t open_count() const { return open_count_; }
 
   Result<scsi::Capabilities> capabilities(Duration) override {
     if (!connection_) return closed();
@@ -126,6 +127,7 @@ class WitnessLun final : public scsi::Lun {
       reply = fail(ErrorCode::corrupt, "the reply has the wrong size");
     if (reply) {
       holder_ = {reply->holder()};
+      open_count_ = reply->open_count();
       return reply;
     }
     const ErrorCode code = reply.error().code;
@@ -145,6 +147,7 @@ class WitnessLun final : public scsi::Lun {
 
   const NodeConfig config_;
   const std::shared_ptr<const Peers> peers_;
+  uint64_t open_count_ = 0;
   std::optional<Connection> connection_;
   uint64_t size_bytes_ = 0;
   ReservationKey holder_;
@@ -167,6 +170,11 @@ bool is_witness_lun(const scsi::Lun& lun) {
 std::optional<ReservationKey> last_holder(const scsi::Lun& lun) {
   const auto* witness = dynamic_cast<const WitnessLun*>(&lun);
   return witness != nullptr ? std::optional(witness->holder()) : std::nullopt;
+}
+
+uint64_t open_count(const scsi::Lun& lun) {
+  const auto* witness = dynamic_cast<const WitnessLun*>(&lun);
+  return witness != nullptr ? witness->open_count() : 0;
 }
 
 }  // namespace holdfast::witness

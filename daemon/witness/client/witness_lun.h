@@ -18,5 +18,8 @@ bool is_witness_lun(const scsi::Lun& lun);
 // Returns the key that had the reservation when the last successful command finished. Returns nothing for
 // other LUNs.
 std::optional<ReservationKey> last_holder(const scsi::Lun& lun);
+// Returns a number that grows with each session that any client opens, as of the last successful command.
+// Returns 0 for other LUNs, and for a witness that does not count its sessions.
+uint64_t open_count(const scsi::Lun& lun);
 
 }  // namespace holdfast::witness

@@ -116,11 +116,13 @@ Status DataFile::execute(uint64_t session, const Request& request, Reply* reply)
   if (request.kind() == Request::OPEN) {
     if (file_.get() < 0) RETURN_IF_ERROR(open());
     keys_.try_emplace(session, 0);
+    ++open_count_;
   }
   if (!keys_.contains(session))
     return fail(ErrorCode::connection_lost, fmt::format("{} was removed or has failed", path_));
   RETURN_IF_ERROR(run(session, request, reply));
   reply->set_holder(holder_key_);
+  reply->set_open_count(open_count_);
   return {};
 }
 

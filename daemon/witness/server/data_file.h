@@ -37,6 +37,7 @@ class DataFile {
   Descriptor file_;
   std::map<uint64_t, uint64_t> keys_;  // of all open sessions; 0 means not registered
   uint64_t holder_key_ = 0, holder_session_ = 0;
+  uint64_t open_count_ = 0;
 };
 
 }  // namespace holdfast::witness
