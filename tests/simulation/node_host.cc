@@ -367,8 +367,14 @@ void NodeHost::set_gates(const core::GateLease& lease) {
 void NodeHost::execute(const core::LunOp& op) {
   Disk& disk = disks_[op.slot];
   if (!disk.executor) disk = attach(op.slot + 1U, pending_writes_);
-  disk.lane->post([this, op = op, executor = disk.executor, process = process_] {
+  if (op.kind == core::LunOp::Kind::open)
+    disk.target = &quorum_(op.device.empty() ? supervisor_->config().quorum.device : op.device);
+  disk.lane->post([this, op = op, executor = disk.executor, target = disk.target, process = process_] {
     core::LunResult result = executor->run(op);
+    if (result.ok() && target != nullptr && target->counts_opens) {
+      if (op.kind == core::LunOp::Kind::open) ++target->open_count;
+      result.open_count = target->open_count;
+    }
     // Later: what the step does may end the life that this belongs to.
     time_.after(Duration{0}, [this, process, result = std::move(result)]() mutable {
       if (process == process_) deliver(core::LunCompleted{std::move(result)});

@@ -115,6 +115,7 @@ class NodeHost final : public Endpoint,
   struct Disk {  // as QuorumDisk has it, on a fibre
     std::unique_ptr<SerialExecutor> lane;
     std::shared_ptr<LunExecutor> executor;
+    Target* target = nullptr;  // of the last open
   };
 
   // Supervisor::Host

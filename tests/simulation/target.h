@@ -38,6 +38,10 @@ class Target {
   LogicalUnit lun;
   TargetFaults faults;
 
+  // Like holdfast-witness, the target reports how many sessions were opened.
+  bool counts_opens = false;
+  uint64_t open_count = 0;
+
   // Nodes whose way to the target is cut, and single paths of nodes. Each path has initiator ports of its
   // own.
   static constexpr uint32_t ports_of_path = 1000;

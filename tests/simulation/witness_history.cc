@@ -224,6 +224,7 @@ class MinorityCheck {
 
   std::string replaces_lost_witness() {
     act("snapshot " + devices_[0]);
+    act(fmt::format("update {}", world_.any_member()));  // An idle witness has nothing to lose.
     world_.run(Duration::milliseconds(500));
     act((random_.chance(50) ? "wipe " : "roll-back ") + devices_[0]);
     if (!within(60'000, [&] { return is_in(devices_[0], listed(core::cluster::LostWitnesses)); }))

@@ -18,9 +18,11 @@ disk::Superblock superblock_on(const Target& target) {
 void World::make_witnesses() {
   for (int i = 1; i <= spare_witnesses; ++i)
     make_quorum(witnesses_[fmt::format("/dev/w{}", i)], random_.next());
+  witnesses_.rbegin()->second.target->counts_opens = true;  // an outside witness
   for (int host = 1; host <= config_.nodes; ++host) {
     Quorum& quorum = witnesses_[fmt::format("node:n{}", host)];
     make_quorum(quorum, random_.next());
+    quorum.target->counts_opens = true;
     quorum.target->has_route = [this, host](int node) {
       bool is_linked = node == host;
       for (int i = 0; i < config_.networks && !is_linked; ++i)

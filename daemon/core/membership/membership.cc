@@ -573,6 +573,9 @@ void Membership::on_time(Instant now) {
   }
   if (regroup_) tick_regroup(now);
   renew_lease(now);
+  // The stall limit counts from `whole_at_` too, so it needs no disk heartbeat while all nodes are in contact.
+  if (is_owner() && quorum_.has_witnesses() && events_.functional_level() >= level_of_idle_witnesses)
+    quorum_.allow_idle_until(whole_at_ + contact_age_max(timing_));
   // A heartbeat that is nearly due is sent with the current step. The nodes thus synchronize, and wake less
   // often.
   const Duration early = phase_ == Phase::member ? heartbeat_early(timing_) : Duration{};

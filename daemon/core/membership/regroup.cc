@@ -315,7 +315,13 @@ NodeSet Membership::rivals_of(NodeSet set) const {
   for (const auto& [id, peer] : peers_)
     if (peer.going || !view_.contains(id, peer.incarnation)) rivals.remove(id);
   const auto& seen = quorum_.observation();
-  if (!seen || seen->read_at - seen->changed_at > disk_heartbeat_stale_after) rivals.remove(view_.owner);
+  // Idle witnesses show a living owner only after that owner has missed a member.
+  const auto owner = peers_.find(view_.owner);
+  const bool is_read_too_early =
+      seen && quorum_.has_witnesses() && owner != peers_.end() &&
+      seen->read_at < owner->second.last_heard + contact_age_max(timing_) + timing_.heartbeat_interval;
+  const bool is_stale = !seen || seen->read_at - seen->changed_at > disk_heartbeat_stale_after;
+  if (is_stale && !is_read_too_early) rivals.remove(view_.owner);
   return rivals;
 }
 
@@ -345,6 +351,7 @@ void Membership::arbitrate_if_all_accepted(Instant now) {
   request.configured = events_.configured();
   request.arbitration_delay = arbitration_delay(view.set());
   request.time_limit = arbitration_timeout;
+  request.yield_max = disk_heartbeat_yield_max(timing_);
   if (request.arbitration_delay > arbitration_delay_max)  // The limit includes the delay.
     request.time_limit = request.time_limit + request.arbitration_delay;
   events_.trace(fmt::format(

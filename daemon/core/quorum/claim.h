@@ -30,6 +30,7 @@ struct ArbitrationRequest {
   NodeSet configured;          // for the superblock
   Duration arbitration_delay;  // Applies while the owner's disk heartbeat is fresh.
   Duration time_limit;         // After this time, the LUN counts as unreachable.
+  Duration yield_max;          // How long the disk heartbeats on witnesses may wait for the recovery.
   bool orderly_shutdown = false;
 };
 

@@ -1,5 +1,7 @@
 #include "core/quorum/lun_queue.h"
 
+#include "model/lun/layout.h"
+
 namespace holdfast::core {
 
 void LunQueue::push(std::function<Task<void>()> job, bool urgent) {
@@ -28,7 +30,7 @@ void LunQueue::wait_for(OpAwait* await, std::coroutine_handle<> handle) {
   await->op.token = next_token_++;
   awaited_ = await;
   waiting_ = handle;
-  issue_(std::move(await->op));  // The kind and the token remain valid.
+  issue_(std::move(await->op));  // The kind, the token and the offset remain valid.
 }
 
 void LunQueue::wait_until(Instant when, std::coroutine_handle<> handle) {
@@ -53,6 +55,11 @@ void LunQueue::on_result(LunResult result, Instant now) {
   } else if (result.session_lost() || await->op.kind == LunOp::Kind::close) {
     open = false;
   }
+  if (await->op.kind == LunOp::Kind::write && await->op.offset_bytes != disk_heartbeat_offset_bytes)
+    used_at = now;
+  if (await->op.kind == LunOp::Kind::read &&
+      std::exchange(open_count, result.open_count) != result.open_count)
+    used_at = now;
   if (!result.ok()) last_error = result.message;
   await->result = std::move(result);
   std::exchange(waiting_, nullptr).resume();

@@ -58,6 +58,8 @@ class LunQueue {
   std::vector<std::string> identities;
   bool preempt_and_abort = false;
   std::string last_error;
+  uint64_t open_count = 0;  // as last read
+  Instant used_at;  // of the last write other than a disk heartbeat, or of the last change of `open_count`
 
   // Opens the session when it is not open. False: unreachable (last_error says why).
   Task<bool> ensure_open(Duration deadline);

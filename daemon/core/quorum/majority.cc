@@ -33,6 +33,8 @@ void Majority::resign(NodeSet configured, std::function<void()> done, Instant no
 
 void Majority::on_regroup() {
   is_in_regroup_ = true;
+  idle_until_ = {};
+  for (Witness& witness : pool_.slots()) witness.yields_until = {};
   if (!is_owner()) next_tick_ = {};
 }
 
@@ -135,6 +137,12 @@ Progress Majority::goal_of(const Witness& witness) const {
   return !witness.is_used || has_higher_promise ? Progress::read : goal_;  // W2, W12
 }
 
+// W12 needs disk heartbeats after each change, because a rollback shows only in their counter.
+bool Majority::is_idle(const Witness& witness) const {
+  return is_owner() && now_ < idle_until_ && witness.marked == witness.logged &&
+         witness.proven_at >= witness.queue.used_at + witness_idle_after;
+}
+
 Instant Majority::next_job_at(const Witness& witness) const {
   if (witness.is_busy || witness.device.empty()) return Instant::infinite();
   if (witness.progress == Progress::none && !witness.failed_at.is_never()) {
@@ -143,8 +151,27 @@ Instant Majority::next_job_at(const Witness& witness) const {
                                              : disk_heartbeat_interval;
     return witness.failed_at + std::min(witness.pause, pause_max);
   }
-  const bool is_periodic = witness.progress == Progress::read || witness.progress == Progress::voted;
-  return witness.progress < goal_of(witness) || (is_periodic && witness.is_due) ? now_ : Instant::infinite();
+  if (witness.progress < goal_of(witness)) return now_;
+  if (!witness.is_due) return Instant::infinite();
+  if (witness.progress != Progress::voted)
+    return witness.progress == Progress::read ? now_ : Instant::infinite();
+  // On a slow disk, a heartbeat is due after every write, and would double the time of a recovery.
+  if (!witness.queue.idle()) return witness.yields_until;
+  return std::min(witness.yields_until, witness.queue.used_at + disk_heartbeat_interval);
+}
+
+void Majority::tick() {
+  const auto can_wait = [&](const Witness& witness) {
+    return witness.progress != Progress::voted || is_idle(witness);
+  };
+  const bool is_in_contact = now_ < idle_until_;
+  const bool were_all_idle = std::exchange(
+      are_all_idle_, is_owner() && is_in_contact && std::ranges::all_of(pool_.slots(), can_wait));
+  if (were_all_idle && !are_all_idle_)
+    next_tick_ = is_in_contact ? std::min(next_tick_, now_ + disk_heartbeat_interval) : now_;
+  if (now_ < next_tick_) return;
+  next_tick_ = now_ + (goal_ == Progress::voted && !are_all_idle_ ? disk_heartbeat_interval : watch_interval);
+  for (Witness& witness : pool_.slots()) witness.is_due = true;
 }
 
 void Majority::start_jobs() {
@@ -159,15 +186,12 @@ void Majority::on_time(Instant now) {
   now_ = now;
   if (arbitration_) advance();
   if (on_resigned_ && (has_votes() || now >= resigns_until_)) observe();
-  if (now >= next_tick_) {
-    next_tick_ = now + (goal_ == Progress::voted ? disk_heartbeat_interval : watch_interval);
-    for (Witness& witness : pool_.slots()) witness.is_due = true;
-  }
+  tick();
   start_jobs();
 }
 
 Instant Majority::next_deadline() const {
-  Instant next = next_tick_;
+  Instant next = are_all_idle_ ? std::min(next_tick_, idle_until_) : next_tick_;
   if (arbitration_)
     next = std::min({next, arbitration_->drops_change_at,
                      arbitration_->has_begun ? arbitration_->gives_up_at : arbitration_->begins_at});

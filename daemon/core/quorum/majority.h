@@ -13,6 +13,9 @@
 
 namespace holdfast::core {
 
+// Earlier releases take an owner without disk heartbeats for dead, and skip the arbitration delay.
+inline constexpr uint64_t level_of_idle_witnesses = 6;
+
 class Majority {
  public:
   struct SetChange {
@@ -30,6 +33,8 @@ class Majority {
   // Marks an orderly shutdown on a majority, and then observes. `done` is always called.
   void resign(NodeSet configured, std::function<void()> done, Instant now);
   void on_regroup();
+  // Until this time, the ownership needs no proof, and idle witnesses get fewer disk heartbeats.
+  void allow_idle_until(Instant until) { idle_until_ = until; }
   // Call this after every event.
   void on_time(Instant now);
   Instant next_deadline() const;
@@ -61,7 +66,9 @@ class Majority {
   void advance();
   void finish(ArbitrationResult::Outcome outcome, std::string reason);
   Progress goal_of(const Witness& witness) const;
+  bool is_idle(const Witness& witness) const;
   Instant next_job_at(const Witness& witness) const;
+  void tick();
   void start_jobs();
 
   // majority_steps.cc
@@ -71,14 +78,16 @@ class Majority {
   bool may_preempt(Witness& witness, ReservationKey holder);
   Task<bool> promise(Witness& witness);
   Task<bool> vote(Witness& witness);
-  Task<bool> write_disk_heartbeat(Witness& witness);
+  Task<bool> keep(Witness& witness);
+  disk::Superblock vote_for(const Witness& witness) const;
+  Task<bool> write_disk_heartbeat(Witness& witness, std::string preceding = {});
 
   WitnessPool& pool_;
   const uint16_t tag_;
   const NodeId self_;
   const Incarnation incarnation_;
   const OnResult on_result_;
-  Instant now_, next_tick_, proven_at_;
+  Instant now_, next_tick_, proven_at_, idle_until_;
   std::optional<Arbitration> arbitration_;
   Progress goal_ = Progress::read;
   uint64_t attempt_ = 0;  // changes when the running steps no longer count
@@ -89,6 +98,7 @@ class Majority {
   uint64_t disk_heartbeats_ = 0;
   int preempted_rivals_ = 0;
   bool is_in_regroup_ = false;
+  bool are_all_idle_ = false;
   std::function<void()> on_resigned_;
   Instant resigns_until_;
 };

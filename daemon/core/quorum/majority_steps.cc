@@ -2,6 +2,21 @@
 #include "core/quorum/majority.h"
 
 namespace holdfast::core {
+namespace {
+
+// A write goes to the older copy, so that a torn write leaves the last promise and the last vote.
+int choose_copy(HeadView& head, int if_equal) {
+  head.copy = std::exchange(head.has_equal_copies, false) ? if_equal : 1 - head.copy;
+  return head.copy;
+}
+
+Task<bool> write_second_copy(Witness& witness, disk::Superblock superblock) {
+  const auto written = co_await witness.session.write_copy(superblock, 1 - witness.head.copy);
+  witness.head.has_equal_copies = written.ok();
+  co_return written.ok();
+}
+
+}  // namespace
 
 Task<void> Majority::job(Witness* slot) {
   Witness& witness = *slot;
@@ -22,13 +37,7 @@ Task<void> Majority::job(Witness* slot) {
   } else if (!witness.session.keyed()) {
     ok = false;
   } else if (from == Progress::voted) {
-    ok = co_await read(witness);  // W12: an array can replace the data and keep the session
-    ok = ok && witness.session.keyed();
-    if (ok && attempt == attempt_)
-      ok = witness.is_used && witness.head.bad_copies == 0 && witness.head.superblock.promised() == ballot_;
-    if (ok && attempt == attempt_) ok = co_await write_disk_heartbeat(witness);
-    if (ok && attempt == attempt_ && !std::exchange(witness.is_swept, true))
-      co_await witness.session.sweep_losers();
+    ok = co_await keep(witness);
   } else if (goal == Progress::voted) {
     to = Progress::voted;
     ok = co_await vote(witness);
@@ -116,7 +125,6 @@ bool Majority::may_preempt(Witness& witness, ReservationKey holder) {
   return true;
 }
 
-// The older copy is written first, so that a torn write leaves the last promise and the last vote.
 Task<bool> Majority::promise(Witness& witness) {
   disk::Superblock superblock = witness.head.superblock;
   if (superblock.promised() >= ballot_) {  // W1
@@ -124,32 +132,71 @@ Task<bool> Majority::promise(Witness& witness) {
     co_return true;
   }
   superblock.set_promised(ballot_);
-  witness.head.copy = 1 - witness.head.copy;
-  const auto written = co_await witness.session.write_copy(superblock, witness.head.copy);
+  const auto written = co_await witness.session.write_copy(superblock, choose_copy(witness.head, 0));
   co_return written.ok();
 }
 
-Task<bool> Majority::vote(Witness& witness) {
-  const uint64_t attempt = attempt_;
+disk::Superblock Majority::vote_for(const Witness& witness) const {
   disk::Superblock superblock = vote_;
   superblock.set_witness_id(witness.id);
+  return superblock;
+}
+
+// Copy 1 and the disk heartbeat are adjacent, so that one write, and one sync, serves both.
+Task<bool> Majority::vote(Witness& witness) {
+  static_assert(superblock_offset_bytes + 2 * block_bytes == disk_heartbeat_offset_bytes);
+  const uint64_t attempt = attempt_;
+  const disk::Superblock superblock = vote_for(witness);
   ++witness.votes;
   witness.is_swept = false;
-  bool ok = co_await witness.session.write_superblock(superblock, 1 - witness.head.copy);
-  if (ok && attempt == attempt_) ok = co_await write_disk_heartbeat(witness);
+  std::string adjacent_copy;
+  if (choose_copy(witness.head, 1) == 1) {
+    adjacent_copy = encode_superblock(superblock, 1);
+  } else {
+    const auto written = co_await witness.session.write_copy(superblock, 0);
+    if (!written.ok() || attempt != attempt_) co_return written.ok();
+  }
+  const bool ok = co_await write_disk_heartbeat(witness, std::move(adjacent_copy));
+  if (!ok || attempt != attempt_) co_return ok;
+  if (!arbitration_) co_return co_await write_second_copy(witness, superblock);
+  witness.yields_until = witness.queue.now() + arbitration_->request.yield_max;
+  co_return true;
+}
+
+// The periodic step of the quorum owner. It also completes the work that an arbitration has put off.
+Task<bool> Majority::keep(Witness& witness) {
+  const uint64_t attempt = attempt_;
+  bool ok = co_await read(witness);  // W12: an array can replace the data and keep the session
+  ok = ok && witness.session.keyed();
+  if (!ok || attempt != attempt_) co_return ok;
+  const HeadView& head = witness.head;
+  if (!witness.is_used || head.bad_copies != 0 || head.superblock.promised() != ballot_) co_return false;
+  // Commands such as `quorum rebuild` watch the head for a second, to find out whether the cluster runs. The
+  // disk heartbeats can pause only on a witness that reports their sessions.
+  const bool may_pause = is_idle(witness) && witness.queue.open_count != 0;
+  if (!may_pause || witness.queue.now() >= witness.proven_at + idle_disk_heartbeat_interval)
+    ok = co_await write_disk_heartbeat(witness);
+  if (ok && attempt == attempt_ && !head.has_equal_copies)
+    ok = co_await write_second_copy(witness, vote_for(witness));
+  if (ok && attempt == attempt_ && !std::exchange(witness.is_swept, true))
+    co_await witness.session.sweep_losers();
   co_return ok;
 }
 
-Task<bool> Majority::write_disk_heartbeat(Witness& witness) {
+// The same write puts `preceding` directly before the disk heartbeat.
+Task<bool> Majority::write_disk_heartbeat(Witness& witness, std::string preceding) {
   const Instant asked = witness.queue.now();
   const WitnessAge age{
       ballot_, DiskHeartbeat{Epoch{vote_.epoch()}, self_, incarnation_, ++disk_heartbeats_, witness.logged}};
   LunOp op = witness.session.disk_heartbeat_write(*age.disk_heartbeat);
+  op.offset_bytes -= preceding.size();
+  op.data.insert(0, preceding);
   op.then_read_reservation = true;
   const auto written = co_await witness.queue.run(std::move(op));
   if (!written.ok() || !written.holder_known || written.holder != witness.session.key()) co_return false;
   pool_.on_written(witness, age);
   witness.proven_at = asked;
+  witness.marked = age.disk_heartbeat->logged;
   if (is_owner()) proven_at_ = std::max(proven_at_, pool_.majority_time(&Witness::proven_at));  // W4
   co_return true;
 }

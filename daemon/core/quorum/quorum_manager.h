@@ -81,6 +81,7 @@ class QuorumManager {
                  std::function<void(const Status&)> done);
   // A regroup has begun. Reads the head at once.
   void on_regroup();
+  void allow_idle_until(Instant until) { majority_.allow_idle_until(until); }
   // Makes the next arbitration of this owner write `set`. Any new view cancels the request.
   void change_set(disk::WitnessSet set) { wanted_set_ = std::move(set); }
   bool wants_new_set() const { return wanted_set_.has_value(); }

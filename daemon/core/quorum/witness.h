@@ -55,7 +55,9 @@ struct Witness {
   bool is_swept = false;
   uint64_t votes = 0;   // counts the votes of this node; other nodes may have written in between
   uint64_t logged = 0;  // for the disk heartbeat: the log of this witness reaches this update
+  uint64_t marked = 0;  // `logged` in the last disk heartbeat
   Instant proven_at, failed_at;
+  Instant yields_until;             // disk heartbeats wait for other writes until then
   Duration pause;                   // before the next attempt
   ReservationKey rival, preempted;  // the key that this node waits for, and the last that it has replaced
   Instant rival_since;

@@ -106,6 +106,8 @@ HeadView decode_superblocks(const std::string& head) {
       view.copy = copy;
       view.superblock = std::move(*superblock);
       view.valid = true;
+    } else {
+      view.has_equal_copies = !is_newer_copy(view.superblock, *superblock);
     }
   }
   return view;

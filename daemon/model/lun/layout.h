@@ -36,12 +36,13 @@ uint64_t log_ring_bytes(uint64_t lun_bytes);
 std::string encode_superblock(const disk::Superblock& superblock, int copy);
 Result<disk::Superblock> decode_superblock(const void* block);
 
-struct HeadView {               // the decoded start of the LUN
-  bool valid = false;           // at least one good superblock copy
-  int bad_copies = 0;           // torn or corrupt copies
-  int copy = 0;                 // the number of the copy in `superblock`
-  bool blank = false;           // both copies are all zero
-  disk::Superblock superblock;  // the newer valid copy; in a tie, the copy with moved_to
+struct HeadView {                 // the decoded start of the LUN
+  bool valid = false;             // at least one good superblock copy
+  int bad_copies = 0;             // torn or corrupt copies
+  int copy = 0;                   // the number of the copy in `superblock`
+  bool has_equal_copies = false;  // both copies are valid, and neither is newer
+  bool blank = false;             // both copies are all zero
+  disk::Superblock superblock;    // the newer valid copy; in a tie, the copy with moved_to
 };
 HeadView decode_superblocks(const std::string& head);
 

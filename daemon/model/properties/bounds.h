@@ -120,6 +120,18 @@ inline constexpr Duration arbitration_known_within = Duration::seconds(10);
 // How often the quorum owner writes the disk heartbeat, and how often the other nodes read it.
 inline constexpr Duration disk_heartbeat_interval = Duration::milliseconds(200);
 inline constexpr Duration watch_interval = Duration::milliseconds(500);
+// After a regroup, the disk heartbeats on witnesses give way to the recovery for at most this time.
+constexpr Duration disk_heartbeat_yield_max(const Timing& t) {
+  return std::min(Duration::seconds(1), t.quorum_stall_max / 4);
+}
+// The interval for an idle file witness, while all nodes are in contact. Safety does not depend on it.
+inline constexpr Duration idle_disk_heartbeat_interval = Duration::seconds(15);
+// A witness is idle this long after its last use. The other nodes have then read two later heartbeats.
+inline constexpr Duration witness_idle_after = watch_interval * 3;
+// The nodes are in contact until the newest heartbeat that all of them have echoed has this age.
+constexpr Duration contact_age_max(const Timing& t) {
+  return echo_age_max(t) + t.heartbeat_interval;
+}
 // There is no arbitration delay if the disk heartbeat has not changed for this time.
 inline constexpr Duration disk_heartbeat_stale_after = disk_heartbeat_interval * 2;
 // A worse partition delays its arbitration so that a better partition wins. It waits one step if it has

@@ -23,7 +23,7 @@ namespace holdfast {
 namespace {
 
 constexpr Duration command_deadline = Duration::milliseconds(5000);
-// A holder writes a beacon every 200 ms; five of them missed is as good as none.
+// A quorum owner writes a disk heartbeat within `watch_interval` after a session was opened.
 constexpr int beacon_watch_ms = 1000;
 
 // What both kinds have in common: bytes at the beginning.
@@ -196,7 +196,9 @@ uint64_t last_sequence_of(const core::RecoveredLog& log) {
   return log.updates.empty() ? log.checkpoint.sequence() : log.updates.back().sequence();
 }
 
-Result<QuorumFindings> verify_once(Device& device) {
+Result<QuorumFindings> verify_once(const NodeConfig& config) {
+  HOLDFAST_TRY(const auto opened, Device::open(config));
+  Device& device = *opened;
   QuorumFindings out;
   std::optional<core::DiskHeartbeat> disk_heartbeat;
   for (int look = 0; look < 2; ++look) {
@@ -242,10 +244,9 @@ Result<QuorumContent> inspect_quorum(const NodeConfig& config) {
 }
 
 Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
-  HOLDFAST_TRY(auto device, Device::open(config));
-  HOLDFAST_TRY(auto found, verify_once(*device));
+  HOLDFAST_TRY(auto found, verify_once(config));
   // A checkpoint or file that the owner is writing looks damaged.
-  if (found.alive && !found.problems.empty()) return verify_once(*device);
+  if (found.alive && !found.problems.empty()) return verify_once(config);
   return found;
 }
 

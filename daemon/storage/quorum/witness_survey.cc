@@ -15,7 +15,7 @@ namespace holdfast {
 namespace {
 
 constexpr Duration witness_timeout = Duration::seconds(5);
-constexpr Duration five_disk_heartbeats = Duration::seconds(1);
+constexpr Duration disk_heartbeat_wait = Duration::seconds(1);
 
 Result<std::string> read_witness_head(const NodeConfig& config) {
   HOLDFAST_TRY(const auto lun, open_beside_service(config));
@@ -55,7 +55,7 @@ std::vector<FoundWitness> find_witnesses(const NodeConfig& config) {
     for (const auto& witness : core::all_witnesses(newest.witnesses()))
       add(quorum_on(config, witness.device()));
   }
-  sleep_for(five_disk_heartbeats);
+  sleep_for(disk_heartbeat_wait);
   for (size_t i = 0; i < found.size(); ++i) {
     if (!found[i].superblock) continue;
     const auto later = read_witness_head(found[i].config);

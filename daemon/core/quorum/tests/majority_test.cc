@@ -59,7 +59,9 @@ struct Owner final : LogSource {
     if (found == commands.end()) return false;
     const LunOp op = *found;
     commands.erase(found);
+    if (op.kind == LunOp::Kind::write) writes[device_of[op.slot]].push_back(op);
     LunResult result = devices.at(device_of[op.slot]).execute(static_cast<sim::Nexus>(id), op);
+    if (device_of[op.slot] == 'c') result.open_count = open_count;
     if (loses_reply) result.code = ErrorCode::timeout;
     LunQueue* queue = pool.queue_of(result);
     (queue == nullptr ? first : *queue).on_result(std::move(result), now);
@@ -73,6 +75,20 @@ struct Owner final : LogSource {
       }
     }
   }
+  // Each write takes `write_ms`, and the other commands take no time.
+  void run_slowly(const std::string& reachable, int write_ms, const std::function<bool()>& is_done) {
+    while (!is_done()) {
+      const auto is_quick = [&](const LunOp& op) {
+        return op.kind != LunOp::Kind::write && reachable.find(device_of[op.slot]) != std::string::npos;
+      };
+      if (const auto quick = std::ranges::find_if(commands, is_quick); quick != commands.end()) {
+        step({device_of[quick->slot]});
+        continue;
+      }
+      tick(Duration::milliseconds(write_ms));
+      for (const char device : reachable) step({device});
+    }
+  }
   // Claims the quorum as the successor of the newest superblock that this node knows.
   void arbitrate(std::optional<Majority::SetChange> change = {}, Instant still_since = {}) {
     const disk::Superblock& last = pool.newest();
@@ -84,6 +100,7 @@ struct Owner final : LogSource {
     request.predecessors = {{Epoch{last.epoch()}, NodeId{last.holder()}}};
     request.still_since = still_since;
     request.time_limit = Duration::seconds(5);
+    request.yield_max = disk_heartbeat_yield_max({});
     is_arbitrating = true;
     has_won = false;
     majority.arbitrate(request, std::move(change), now);
@@ -133,7 +150,9 @@ struct Owner final : LogSource {
   Devices& devices;
   const uint64_t id;
   Instant now{1'000'000'000};
+  uint64_t open_count = 1;  // of 'c', which is a file witness
   std::deque<LunOp> commands;
+  std::map<char, std::vector<LunOp>> writes;  // that were executed
   std::map<uint8_t, char> device_of{{first_slot, 'a'}};
   const std::function<void(LunOp)> issue = [this](LunOp op) {
     if (!op.device.empty()) device_of[op.slot] = std::exchange(op.device, "")[0];
@@ -279,6 +298,134 @@ TEST(Majority, TheOwnerNoticesARollbackThatKeepsItsSession) {
   devices.at('c').write(0, snapshot);
   owner.run("abc", 500);
   EXPECT_TRUE(owner.pool.has_gone_back('c'));
+}
+
+TEST(Majority, AWinTakesTwoWritesAndTheSecondCopyFollowsAlone) {
+  Devices devices;
+  for (const uint64_t node : {2U, 3U}) {
+    Owner owner(devices, node);
+    owner.run("ab");
+    owner.arbitrate();
+    owner.run_slowly("ab", 200, [&] { return owner.has_won; });
+    EXPECT_EQ(owner.writes['a'].size(), 2U);
+    const std::string head = devices.at('a').read(0, head_bytes);
+    EXPECT_EQ(decode_disk_heartbeat(head.data() + disk_heartbeat_offset_bytes)->node, NodeId{node});
+    EXPECT_NE(decode_superblock(head.data())->holder(), node);
+    owner.run("ab", 1000);
+    EXPECT_EQ(decode_superblock(devices.at('a').read(0, block_bytes).data())->holder(), node);
+    for (const LunOp& write : owner.writes['a'])
+      EXPECT_TRUE(write.offset_bytes != 0 || write.data.size() == block_bytes);
+  }
+}
+
+// Each arbitration stops after another number of writes, so that the next finds the copies in each state.
+TEST(Majority, ATornWriteLeavesTheLastPromiseAndTheLastVote) {
+  Devices devices;
+  std::mt19937 random(1);
+  for (uint64_t node = 2; node < 60; ++node) {
+    Owner owner(devices, node);
+    owner.run("abc");
+    owner.arbitrate();
+    for (const size_t count = 1 + random() % 6; owner.writes['a'].size() < count;) {
+      std::string head = devices.at('a').read(0, head_bytes);
+      const disk::Superblock before = decode_superblocks(head).superblock;
+      const size_t done = owner.writes['a'].size();
+      if (!owner.step("abc")) owner.tick(Duration::milliseconds(100));
+      if (owner.writes['a'].size() == done) continue;
+      const LunOp& write = owner.writes['a'].back();
+      head.replace(write.offset_bytes, write.data.size(), write.data.size(), 'x');
+      const disk::Superblock left = decode_superblocks(head).superblock;
+      ASSERT_EQ(std::pair(left.ballot(), left.promised()), std::pair(before.ballot(), before.promised()));
+    }
+  }
+}
+
+TEST(Majority, DiskHeartbeatsYieldToTheRecoveryForOneSecond) {
+  Devices devices;
+  Owner owner(devices, 2);
+  owner.run("ab");
+  owner.arbitrate();
+  owner.run_slowly("ab", 250, [&] { return owner.has_won; });
+  const Instant won_at = owner.now, proven_at = owner.majority.proven_at();
+  owner.log.recover(owner.pool.newest(), {}, [&](const RecoveredLog&) { owner.append(); });
+  owner.tick({});
+  size_t records = 1;
+  while (owner.majority.proven_at() == proven_at) {
+    ASSERT_LT(owner.now - won_at, Duration::seconds(2));
+    owner.run_slowly("ab", 250, [&] { return owner.log.is_current('b') && owner.log.idle(); });
+    if (owner.now - won_at <= Duration::seconds(1)) {
+      EXPECT_EQ(owner.writes['a'].size(), 2 + records);
+    }
+    owner.append("next");
+    ++records;
+  }
+  EXPECT_GT(records, 4U);
+}
+
+struct MajorityIdle : testing::Test {
+  MajorityIdle() {
+    owner.recover("abc");
+    owner.append();
+    owner.majority.allow_idle_until(Instant::infinite());
+    owner.run("abc", 3000);
+  }
+  size_t writes_within(int ms) {
+    owner.writes.clear();
+    owner.run("abc", ms);
+    return owner.writes['c'].size();
+  }
+
+  Devices devices;
+  Owner owner{devices, 2};
+};
+
+TEST_F(MajorityIdle, WritesEveryFifteenSecondsWhileAllNodesAreInContact) {
+  EXPECT_EQ(writes_within(62'000), 4U);
+  owner.majority.allow_idle_until(owner.now + Duration::milliseconds(5));
+  EXPECT_LE(owner.majority.next_deadline(), owner.now + Duration::milliseconds(5));
+  EXPECT_EQ(writes_within(10), 1U);
+  EXPECT_EQ(writes_within(1000), 5U);
+}
+
+TEST_F(MajorityIdle, ResumesForANewSession) {
+  for (int i = 0; i < 5; ++i) {
+    owner.run("abc", 3100);
+    ++owner.open_count;
+    EXPECT_GT(writes_within(500), 0U);
+    EXPECT_FALSE(owner.writes['a'].empty());
+  }
+  owner.run("abc", 3000);
+  EXPECT_EQ(writes_within(2000), 0U);
+  EXPECT_EQ(owner.writes['a'].size(), 4U) << "a LUN does not report sessions";
+}
+
+TEST_F(MajorityIdle, ResumesInARegroup) {
+  owner.majority.on_regroup();
+  EXPECT_EQ(writes_within(1000), 5U);
+}
+
+TEST_F(MajorityIdle, MarksAnUpdateThatBecomesDurableLate) {
+  owner.append("slow");
+  owner.run("c", 5000);
+  owner.run("abc", 250);
+  const std::string block = devices.at('c').read(disk_heartbeat_offset_bytes, block_bytes);
+  EXPECT_EQ(decode_disk_heartbeat(block.data())->logged, 1U);
+}
+
+TEST_F(MajorityIdle, EveryNodeNoticesTheRollbackOfAnUpdate) {
+  Owner member(devices, 3);
+  const auto run_both = [&](int ms) {
+    for (int i = 0; i < ms; i += 10)
+      for (Owner* node : {&owner, &member}) node->run("abc", 10);
+  };
+  run_both(1000);
+  const std::string snapshot = devices.at('c').read(0, head_bytes);
+  owner.append("lost");
+  run_both(5000);
+  devices.at('c').write(0, snapshot);
+  run_both(500);
+  EXPECT_TRUE(owner.pool.has_gone_back('c'));
+  EXPECT_TRUE(member.pool.has_gone_back('c'));
 }
 
 TEST(Majority, AChangeAppliesOnlyToTheSuperblockOfItsView) {

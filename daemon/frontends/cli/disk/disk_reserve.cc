@@ -44,7 +44,7 @@ Result<bool> has_unproved_writes(scsi::Lun& lun, const scsi::ProbeReport& disk, 
     return nvme::owner_key(disk.reservation.key).node() != self;
   HOLDFAST_TRY(const std::string identity, disk::identify(device));
   HOLDFAST_TRY(const auto attached, disk::find_paths(identity));
-  // A quorum owner changes its disk heartbeat, which is near the start, five times a second.
+  // A quorum owner changes its disk heartbeat, which is near the start, at least twice a second.
   std::string before(size_t{16} << 10, '\0'), after = before;
   RETURN_IF_ERROR(lun.read(0, before.data(), before.size(), reserve_timeout));
   sleep_for(Duration::seconds(1));

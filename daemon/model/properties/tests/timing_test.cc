@@ -71,8 +71,8 @@ void each_setting(F&& f) {
   for (int i = 0; i < random_settings && !testing::Test::HasFailure(); ++i) f(random.legal());
 }
 
-// Value of a formula in milliseconds: sums of products (with one division at the end) of letters, numbers and
-// max(a, b).
+// Value of a formula in milliseconds: sums of products (with one division at the end) of letters, numbers,
+// max(a, b) and min(a, b).
 class Formula {
  public:
   Formula(std::string_view text, const Timing& t) : rest_(text), t_(t) {}
@@ -107,12 +107,12 @@ class Formula {
     }
   }
   double factor() {
-    if (take("max(")) {
+    if (const bool is_max = take("max("); is_max || take("min(")) {
       const double a = sum();
       EXPECT_TRUE(take(","));
       const double b = sum();
       EXPECT_TRUE(take(")"));
-      return std::max(a, b);
+      return is_max ? std::max(a, b) : std::min(a, b);
     }
     if (take("L")) return static_cast<double>(lease(t_).ms());
     for (const auto& p : timing_properties)
