@@ -28,6 +28,10 @@ def log(name: str, defines: str, what: str) -> Run:
     return dataclasses.replace(majority(name, defines, what), model="witnesses/log.pml")
 
 
+def copies(name: str, defines: str, what: str) -> Run:
+    return dataclasses.replace(majority(name, defines, what), model="witnesses/copies.pml")
+
+
 FULL = [
     run("everything", "EPOCHS=2 UPDATES=1 CRASHES=ANY RESTARTS=ANY LOST=ANY FORGETS=ANY STALES=ANY RESIGNS=ANY",
         "every fault in any number, one view change, one update"),
@@ -88,6 +92,8 @@ WITNESS_RUNS = [
     majority("rivals-five", "SORT WITNESSES=5 BALLOTS=3", "five witnesses"),
     majority("rivals-forming", "SORT FORMS=4 BALLOTS=3", "a node forms without a wait during a regroup"),
     majority("forming", "SORT WAITS FORMS=4 BALLOTS=4", "a node waits and forms during a regroup"),
+    majority("forming-torn", "SORT WAITS TORN FORMS=4 BALLOTS=3", "a vote or its disk heartbeat lands alone"),
+    majority("forming-idle", "SORT WAITS CONTACT FORMS=4 BALLOTS=3", "an owner in contact with all nodes writes no disk heartbeats"),
     majority("shutdown", "SORT WAITS SHUTDOWN FORMS=4", "a regroup, an orderly shutdown and a forming node"),
     majority("shutdown-rivals", "SORT WAITS SHUTDOWN FORMS=6", "an orderly shutdown and two forming nodes"),
     majority("wipe", "WIPE BALLOTS=3", "a witness becomes blank"),
@@ -99,6 +105,7 @@ WITNESS_RUNS = [
     majority("set-shrink", f"SORT {SHRINK} BALLOTS=3", "from three witnesses to one"),
     majority("set-replace-join", f"SORT {REPLACE}", "one of three witnesses is replaced, starting with the old set"),
     majority("set-replace-finish", f"SORT {REPLACE} JOINED BALLOTS=3 FORMS=4", "one of three witnesses is replaced, starting with both sets"),
+    copies("copies", "BALLOTS=4", "power cuts tear the writes of one witness"),
     log("log", "EPOCHS=3 UPDATES=2", "two updates over two view changes"),
     log("log-three-changes", "EPOCHS=4 UPDATES=1", "one update over three view changes"),
     log("log-damage", "EPOCHS=3 UPDATES=1 DAMAGE", "one log is damaged"),
@@ -108,6 +115,12 @@ WITNESS_MUTANTS = [
     majority("w1-equal-promise", "M_EQUAL_PROMISE", "a promise counts on a witness with an equal promise"),
     majority("w1-promise-minority", "M_PROMISE_MINORITY", "a node votes after one promise"),
     majority("w1-vote-minority", "M_VOTE_MINORITY", "a node wins with one vote"),
+    majority("w1-torn-vote", "SORT WAITS TORN FORMS=4 M_TORN_VOTE_COUNTS", "a vote counts although its write was torn"),
+    majority("w1-early-lease", "M_LEASE_BEFORE_WIN", "a view renews leases after its promise"),
+    copies("w1-both-copies", "M_BOTH_COPIES", "both copies of a vote share a sync"),
+    copies("w1-vote-over-newer", "M_VOTE_IN_COPY_1", "a vote always goes to the copy beside the disk heartbeat"),
+    copies("w1-promise-over-newer", "M_PROMISE_IN_COPY_0", "a promise always goes to copy 0"),
+    copies("w1-key-unsynced", "M_KEY_UNSYNCED", "a write does not sync the key"),
     majority("w2-vote", "M_VOTE_OVER_PROMISE", "an arbitration votes despite a higher promise"),
     majority("w2-retake", "M_RETAKE_OVER_PROMISE", "the owner repeats its vote despite a higher promise"),
     majority("w2-keep-promise", "M_VOTE_KEEPS_PROMISE", "a vote does not raise the promise"),
@@ -116,6 +129,7 @@ WITNESS_MUTANTS = [
     majority("w3-higher-epoch", "UNEQUAL M_HIGHER_EPOCH_WINS", "the higher epoch wins"),
     majority("w3-excluded", "UNEQUAL M_IGNORE_EXCLUSION", "a node replaces a newer superblock that excludes it"),
     majority("w4-proof-of-one", "WAITS FORMS=4 M_PROOF_OF_ONE", "one disk heartbeat proves ownership"),
+    majority("w4-contact-of-members", "SORT WAITS CONTACT FORMS=4 M_CONTACT_OF_MEMBERS", "the owner needs no proof although a node is missing"),
     majority("w5-silent", "WAITS FORMS=4 M_SILENT_UNCHANGED", "the first read of a witness does not restart the wait"),
     majority("w5-no-recheck", "WAITS FORMS=4 M_NO_RECHECK", "the arbitration does not check the wait"),
     majority("w5-retry", "SORT WAITS FORMS=4 BALLOTS=4 M_NO_RECHECK_ON_RETRY", "after a vote, later ballots do not check the wait"),
@@ -153,6 +167,7 @@ GOALS = [
     majority("goal-mark", "WAITS SHUTDOWN FORMS=4 GOAL=FORMED_AFTER_MARK", "a node forms after an orderly shutdown"),
     majority("goal-new-set", f"{MOVE} VIEWS=4 BALLOTS=3 FORMS=8 GOAL=FORMED_ON_NEW_SET", "a node that knew only the old set recovers on the new set"),
     majority("goal-overruled", f"{GROW} JOINED FORMS=4 GOAL=FINISH_OVERRULED", "a view wins with both sets while a minority names the new set alone"),
+    copies("goal-two-syncs", "GOAL=VOTED_IN_TWO_SYNCS", "the key, the promise, the vote and its disk heartbeat need two syncs"),
     log("goal-adopted", "GOAL=MINORITY_ADOPTED", "the next view commits an update that only one witness logged"),
     log("goal-tail-replaced", "GOAL=TAIL_REPLACED", "a catch-up replaces a longer log"),
     log("goal-late-commit", "GOAL=LATE_COMMIT", "an owner can still complete a commit after the next view has recovered"),

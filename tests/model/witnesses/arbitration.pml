@@ -141,6 +141,18 @@ inline write_vote(w) {
   WHEN(my.phase == VOTING, ADD(my.done, w))
 }
 
+#ifdef TORN
+/* A vote and its disk heartbeat share a write. If that is torn, either block can land alone, and proves nothing. */
+inline tear_vote(w, has_vote) {
+  take_with_write(w);
+  WHEN(has_vote, witness[w].vote = my.vote; witness[w].promise = my.ballot);
+#ifdef M_TORN_VOTE_COUNTS
+  WHEN(my.phase == VOTING, ADD(my.done, w));
+#endif
+  show_change(w)
+}
+#endif
+
 #ifdef M_VOTE_MINORITY
 #define MAY_WIN (my.phase == VOTING && my.done != 0)
 #else

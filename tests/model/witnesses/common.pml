@@ -1,4 +1,4 @@
-/* Definitions for both models of witnesses. A set of witnesses or of views is a bit mask. */
+/* Definitions for all models of witnesses. A set of witnesses or of views is a bit mask. */
 
 #define BIT(n) (1 << (n))
 #define HAS(mask, n) (((mask) >> (n)) & 1)

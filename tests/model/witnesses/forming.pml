@@ -8,15 +8,32 @@
 #else
 #define PROVEN(v) MAJORITY(SETS(view[v].vote), view[v].proof)  /* W4 */
 #endif
+
+/* The contact of all nodes takes the place of a proof. No step forces a disk heartbeat, so each run covers every interval. */
+#ifdef CONTACT
+#define RUNS_RESOURCES(v) (!view[v].stopped && (PROVEN(v) || view[v].contact))
+#define note_outsider() WHEN(my.forms, has_outsider = 1)
+#define expire_contact(v) view[v].contact = 0
+#else
 #define RUNS_RESOURCES(v) (!view[v].stopped && PROVEN(v))
+#define note_outsider() skip
+#define expire_contact(v) skip
+#endif
+#ifdef M_CONTACT_OF_MEMBERS
+#define IS_IN_CONTACT HAS_WON(me)
+#else
+#define IS_IN_CONTACT (HAS_WON(me) && !has_outsider)
+#endif
+
 #define MAY_FORM (my.waited || my.orderly)
 
-inline write_heartbeat(w) {
-  ADD(my.proof, w);
+inline show_change(w) {
   for (i : 1 .. VIEWS - 1) {
     WHEN(i != me, REMOVE(view[i].unchanged, w))
   }
 }
+
+inline write_heartbeat(w) { ADD(my.proof, w); show_change(w) }
 
 /* W5 */
 #if defined(M_SILENT_UNCHANGED)
@@ -39,6 +56,7 @@ inline write_heartbeat(w) {
 inline stop_watching() { my.unchanged = 0; my.waited = 0 }
 
 inline watch(w) {
+  note_outsider();
   WHEN(RESTARTS_WAIT(w), my.waited = 0);
   WHEN(my.phase == WATCHING, my.orderly = SHOWS_ORDERLY(w));
 #ifdef M_SILENT_UNCHANGED
@@ -52,7 +70,8 @@ inline watch(w) {
 
 inline end_wait() {
   for (i : 0 .. VIEWS - 1) {
-    view[i].proof = view[i].proof & ~my.unchanged
+    view[i].proof = view[i].proof & ~my.unchanged;
+    expire_contact(i)
   }
   my.waited = 1
 }

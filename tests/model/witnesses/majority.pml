@@ -94,6 +94,11 @@ inline succeed(v, excluded) {
 #else
 #define SHUTDOWN_STEPS(w)
 #endif
+#ifdef TORN
+#define TORN_STEPS(w) ACTION(MAY_VOTE(w), tear_vote(w, true)) ACTION(MAY_VOTE(w), tear_vote(w, false))
+#else
+#define TORN_STEPS(w)
+#endif
 #if NEW_SET
 #define CHANGE_STEPS(w) ACTION(MAY_PREPARE(w), prepare(w))
 #else
@@ -103,7 +108,7 @@ inline succeed(v, excluded) {
   ACTION(MAY_READ(w), read(w)) \
   ACTION(MAY_PROMISE(w), write_promise(w)) \
   ACTION(MAY_VOTE(w), write_vote(w)) \
-  KEY_STEPS(w) SHUTDOWN_STEPS(w) CHANGE_STEPS(w)
+  KEY_STEPS(w) SHUTDOWN_STEPS(w) TORN_STEPS(w) CHANGE_STEPS(w)
 
 inline take_step() {
   if
@@ -120,6 +125,9 @@ inline take_step() {
 #endif
 #ifdef WAITS
   ACTION(my.phase == WATCHING && MAJORITY(SETS(my.newest), my.unchanged) && !MAY_FORM, end_wait())
+#endif
+#ifdef CONTACT
+  ACTION(IS_IN_CONTACT && !my.contact, my.contact = 1)
 #endif
   ACTION(my.phase == WATCHING && MAY_FORM && BALLOT(my.newest) < BALLOTS, start(VIEW(my.newest), 1))
 

@@ -25,6 +25,9 @@ typedef Witness {
 };
 Witness witness[WITNESSES];
 byte logged;                  /* witnesses that have the update that view 0 acknowledged */
+#ifdef CONTACT
+bit has_outsider;             /* a forming node has read a witness, so it is not a member of any view */
+#endif
 bit amnesia;                  /* a witness has been wiped or rolled back */
 
 #define UNUSED 0
@@ -55,6 +58,9 @@ typedef View {
   unsigned unchanged : 3;     /* witnesses that this owner has read, and that no other view has written since */
   unsigned proof : 3;         /* witnesses with an unexpired disk heartbeat of this view */
 #endif
+#ifdef CONTACT
+  bit contact;                /* all configured nodes were members, and the stall limit has not passed since */
+#endif
 #ifdef M_SILENT_UNCHANGED
   unsigned known : 3;         /* witnesses that this owner has read */
 #endif
@@ -67,7 +73,12 @@ View view[VIEWS];
 #define my view[me]
 #define ARBITRATES (my.phase == PROMISING || my.phase == VOTING)
 #define HAS_WON(v) (view[v].phase >= WON)
-#define SUPERSEDES(later, earlier) (later != earlier && HAS_WON(later) && HAS_WON(earlier) && view[later].ballot >= view[earlier].ballot)
+#ifdef M_LEASE_BEFORE_WIN
+#define RENEWS_LEASES(v) (view[v].phase >= VOTING)
+#else
+#define RENEWS_LEASES(v) HAS_WON(v)
+#endif
+#define SUPERSEDES(later, earlier) (later != earlier && RENEWS_LEASES(later) && RENEWS_LEASES(earlier) && view[later].ballot >= view[earlier].ballot)
 
 /* Sets `bits` to the witnesses on which view v may write its log. */
 hidden byte device;
