@@ -1,13 +1,15 @@
 """The figures of the release, measured in network namespaces: `./run bench [SECTION …] [--rounds N] [--json FILE]`.
 
 Sections: move powerloss groups smallest join killed hung partition frozen forgot locker away garbage idle updates keys files stress
-groups500 drain among sweep idle100 floor short-timeouts short-timeouts-stress sixteen scrape scale clients clients10000 unit thousand witnesses.
+groups500 drain among sweep idle100 floor short-timeouts short-timeouts-stress sixteen scrape scale clients clients10000 unit thousand witnesses
+slow-witness idle-witnesses.
 Without a section: all but `scale`, `smallest`, `stress` and `short-timeouts-stress` (up to half an hour each). Every section prints its figure
 and fails loudly; the exit status is the number of sections that failed. Run it on a machine that does nothing else.
 
 A limit on speed is a ratio to a baseline of the same run: starting a process, a write to a LUN, or the bare loop of `floor`. The waits that
 the cluster's settings require are subtracted first. Only safety bounds and the limit on memory are absolute.
 `idle100` and `updates` may cost as much as in the latest release. With HOLDFAST_RELEASED they measure that release too, and otherwise use fixed limits.
+`slow-witness` and `idle-witnesses` then also show that release. Their limits follow from counts of syncs and bytes, and from the cost with one LUN.
 """
 from __future__ import annotations
 
@@ -31,6 +33,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 from bench_clients import clients, clients10000  # noqa: E402
 from bench_groups import TAKEOVER_MS, drain, floor, groups, groups500, idle100, one_among, report_idle, scrape, sweep, thousand  # noqa: E402
 from bench_scale import scale  # noqa: E402
+from bench_witnesses import idle_witnesses, slow_witness  # noqa: E402
 from figures import EQUAL_TIME_RATIO, FIGURES, Limit, idle_cost, load, must, report, spread  # noqa: E402
 from hfcluster import Cluster, Failure, Node, Prober, boot_now, run, wait_for  # noqa: E402
 from releases import LATEST, compared_builds  # noqa: E402
@@ -666,6 +669,7 @@ ALL = {"move": (move, 20), "powerloss": (powerloss, 20), "groups": (groups, 10),
        "idle": (idle, 60), "updates": (updates, 10), "keys": (keys, 100_000), "files": (files, 10_000), "smallest": (smallest, 20), "stress": (stress, 1800),
        "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "short-timeouts": (short_timeouts, 20),
        "sixteen": (sixteen, 10), "scrape": (scrape, 21), "scale": (scale, 5000), "witnesses": (witnesses, 10),
+       "slow-witness": (slow_witness, 5), "idle-witnesses": (idle_witnesses, 120),
        "clients": (clients, 9), "clients10000": (clients10000, 5), "unit": (unit, 20), "thousand": (thousand, 5),
        "among": (one_among, 40), "sweep": (sweep, 3), "floor": (floor, 60), "short-timeouts-stress": (short_timeouts_stress, 1800)}
 LONG = ("scale", "smallest", "stress", "short-timeouts-stress")
