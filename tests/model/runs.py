@@ -102,6 +102,8 @@ WITNESS_RUNS = [
     log("log", "EPOCHS=3 UPDATES=2", "two updates over two view changes"),
     log("log-three-changes", "EPOCHS=4 UPDATES=1", "one update over three view changes"),
     log("log-damage", "EPOCHS=3 UPDATES=1 DAMAGE", "one log is damaged"),
+    log("log-marks", "EPOCHS=3 UPDATES=2 MARKS", "without a rollback, the marks change no decision"),
+    log("log-reverted", "EPOCHS=3 UPDATES=1 MARKS REVERT", "two witnesses return to a snapshot"),
 ]
 
 WITNESS_MUTANTS = [
@@ -135,6 +137,11 @@ WITNESS_MUTANTS = [
     log("w11-damaged", "UPDATES=1 DAMAGE M_COUNT_DAMAGED", "a damaged log counts"),
     majority("w12-blank", "WIPE M_COUNT_LOST", "a blank witness counts"),
     majority("w12-unnoticed", "ROLLBACK M_UNNOTICED", "a rollback is not noticed, which is the documented limit"),
+    log("w17-no-refusal", "UPDATES=1 MARKS REVERT M_NO_REFUSAL", "a forming node adopts a log that ends before a mark that it has read"),
+    log("w17-position", "UPDATES=1 MARKS REVERT M_POSITION_ONLY", "a forming node ranks the logs only by their position"),
+    log("w17-mark-logged", "UPDATES=1 MARKS M_MARK_LOGGED", "a witness marks an update that is not on a majority"),
+    log("w18-overwrite", "UPDATES=1 MARKS REVERT M_OVERWRITE", "a late witness catches up although it is ahead"),
+    log("w18-numbers-only", "UPDATES=1 MARKS REVERT M_NUMBERS_ONLY", "the owner compares only the number of marked updates"),
     majority("w13-old-only", f"{GROW} JOINED BALLOTS=3 M_OLD_SET_ONLY", "a majority of the old set decides during a change"),
     majority("w13-new-only", f"{MOVE} M_NEW_SET_ONLY", "a majority of the new set decides during a change"),
     majority("w14-unrecovered", f"{MOVE} M_CHANGE_UNRECOVERED", "a view finishes the change before its recovery"),
@@ -155,6 +162,8 @@ GOALS = [
     majority("goal-overruled", f"{GROW} JOINED FORMS=4 GOAL=FINISH_OVERRULED", "a view wins with both sets while a minority names the new set alone"),
     log("goal-adopted", "GOAL=MINORITY_ADOPTED", "the next view commits an update that only one witness logged"),
     log("goal-tail-replaced", "GOAL=TAIL_REPLACED", "a catch-up replaces a longer log"),
+    log("goal-continued", "UPDATES=1 MARKS REVERT GOAL=CONTINUED", "a view continues from the only witness that was not reverted"),
+    log("goal-kept", "UPDATES=1 MARKS REVERT GOAL=KEPT", "a view runs beside a witness with other marked updates"),
     log("goal-late-commit", "GOAL=LATE_COMMIT", "an owner can still complete a commit after the next view has recovered"),
 ]
 
