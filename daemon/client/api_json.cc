@@ -179,7 +179,8 @@ Json to_json(const api::QuorumStatus& q, const api::Status& status) {
     witnesses.push_back({{"device", witness.device()},
                          {"state", witness.state()},
                          {"reason", witness.reason()},
-                         {"unreachable_from", list(witness.unreachable_from())}});
+                         {"unreachable_from", list(witness.unreachable_from())},
+                         {"diverged", witness.diverged()}});
   return {{"kind", q.kind()},
           {"device", q.device()},
           {"state", q.state()},

@@ -71,6 +71,7 @@ class NodeHost final : public Endpoint,
   const std::shared_ptr<const disk::Checkpoint>& stored_replica() const { return stored_; }
   const std::string& quorum_device() const { return config_.quorum.device; }
   void configure_quorum_device(std::string device) { config_.quorum.device = std::move(device); }
+  void restore_replica(std::shared_ptr<const disk::Checkpoint> replica) { stored_ = std::move(replica); }
   void forget_replica() { stored_.reset(); }
   void power_lost();
   // The kernel says that the machine is gone; its power has to go next.

@@ -167,7 +167,7 @@ class MinorityCheck {
     devices_ = world_.witness_devices();
     if (devices_.size() < 3) return "";
     shuffle_items(random_, devices_);
-    switch (random_.below(5)) {
+    switch (random_.below(9)) {
       case 0:
         return survives_dead_minority();
       case 1:
@@ -176,8 +176,14 @@ class MinorityCheck {
         return survives_damaged_log();
       case 3:
         return keeps_files_in_smaller_set();
-      default:
+      case 4:
         return starts_at_once_after_shutdown();
+      case 5:
+        return continues_from_newer_witness();
+      case 6:
+        return waits_for_newer_witness();
+      default:
+        return keeps_late_witness();
     }
   }
 
@@ -228,8 +234,12 @@ class MinorityCheck {
     act((random_.chance(50) ? "wipe " : "roll-back ") + devices_[0]);
     if (!within(60'000, [&] { return is_in(devices_[0], listed(core::cluster::LostWitnesses)); }))
       return "W12: a witness that has lost data still votes";
+    return replaces(devices_[0]);
+  }
+
+  std::string replaces(const std::string& lost) {
     // With a fixed host id, the command rightly asks for `holdfast disk reserve`, which follows after 35 s.
-    if (world_.target(devices_[0])->lun.kind().nvme == TargetKind::Nvme::fixed_host_ids)
+    if (world_.target(lost)->lun.kind().nvme == TargetKind::Nvme::fixed_host_ids)
       world_.run(Duration::seconds(50));
     act(fmt::format("command {} QUORUM_SET - - Witnesses={}", world_.any_member(), join(devices_, ",")));
     return await_health() ? "" : "a lost witness cannot be replaced";
@@ -283,9 +293,188 @@ class MinorityCheck {
                                              : "W6: a node waits after an orderly shutdown";
   }
 
+  void run_up_to(uint64_t ms) { world_.run(Duration::milliseconds(static_cast<int64_t>(random_.below(ms)))); }
+  void commit_updates(uint64_t count) {
+    for (; count > 0; --count) {
+      const uint64_t before = world_.acknowledged();
+      act(fmt::format("update {}", world_.any_member()));
+      within(5000, [&] { return world_.acknowledged() > before; });
+    }
+  }
+  void kill_owner() {
+    const uint64_t owner = member().membership().view().owner.value;
+    act(fmt::format("kill-all {}", owner));
+    run_up_to(2000);
+    act(fmt::format("start {}", owner));
+  }
+  // The last disk heartbeats mark all updates.
+  void switch_off() {
+    if (random_.chance(50)) act(fmt::format("command {} CLUSTER_SHUTDOWN - -", world_.any_member()));
+    world_.run(Duration::seconds(2));
+    for_all("power-off");
+  }
+  void for_newer(const std::string& verb) {
+    for (const auto& device : newer_) for_all(verb + " " + device);
+  }
+  bool is_kept() {
+    return std::ranges::all_of(
+        kept_, [&](const auto& one) { return world_.data_of_witness(one.first) == one.second; });
+  }
+  void note_newer_data() {
+    for (const auto& device : newer_) kept_[device] = world_.data_of_witness(device);
+  }
+
+  // Returns all nodes and a majority of the witnesses to a snapshot, and leaves the machines off. Only the
+  // witnesses in `newer_` have the later updates.
+  bool revert_majority() {
+    newer_.assign(devices_.end() - static_cast<int64_t>(1 + random_.below(devices_.size() / 2)),
+                  devices_.end());
+    if (random_.chance(50)) switch_off();
+    for (const auto& device : devices_) act("snapshot " + device);
+    for (int node = 1; node <= world_.nodes(); ++node)
+      replicas_[node] = world_.service(node).stored_replica();
+    world_.heal();
+    for (uint64_t failovers = random_.below(5); failovers > 0 && await_health(); --failovers) kill_owner();
+    if (!await_health()) return false;
+    commit_updates(1 + random_.below(5));
+    switch_off();
+    restore_snapshots();
+    return true;
+  }
+  void restore_snapshots() {
+    for (const auto& device : devices_)
+      if (!is_in(device, newer_)) act("roll-back " + device);
+    for (const auto& [node, replica] : replicas_) world_.service(node).restore_replica(replica);
+  }
+  bool any_core(const std::function<bool(const core::Core&)>& holds) const {
+    for (int node = 1; node <= world_.nodes(); ++node)
+      if (const core::Core* core = world_.service(node).core(); core != nullptr && holds(*core)) return true;
+    return false;
+  }
+  bool refuses() const {
+    return any_core([](const core::Core& core) {
+      return core.phase_reason().find("quorum rebuild") != std::string::npos;
+    });
+  }
+  bool has_adopted() const {
+    return any_core([](const core::Core& core) { return core.updates().log().ready(); });
+  }
+
+  // The newer witnesses are slow, or answer a little later.
+  std::string continues_from_newer_witness() {
+    if (!revert_majority()) return "I4: the cluster does not return after a snapshot";
+    world_.heal();
+    for_newer("lun-cut");
+    for (const auto& device : newer_) act(fmt::format("slow-writes {} {}", device, random_.below(100)));
+    run_up_to(3000);
+    for_newer("lun-mend");
+    if (random_.chance(40)) {
+      // The cut hits the catch-up, which may need files that only the newer witnesses have.
+      world_.run_until([&] { return has_adopted(); }, Duration::seconds(60));
+      for_newer("lun-cut");
+      run_up_to(3000);
+      for_newer("lun-mend");
+    } else if (random_.chance(40)) {
+      act(fmt::format("die-after 1 {}", random_.below(300)));
+      run_up_to(3000);
+      world_.heal();
+    }
+    return await_health() ? world_.missing_updates()
+                          : "W17: the cluster does not continue from the newer witness";
+  }
+
+  // The nodes read the marks of the newer witnesses, whose logs are damaged or fall silent.
+  std::string waits_for_newer_witness() {
+    if (!revert_majority()) return "I4: the cluster does not return after a snapshot";
+    const bool is_damaged = random_.chance(50);
+    for (const auto& device : is_damaged ? newer_ : std::vector<std::string>())
+      for (const uint64_t slot : {0U, 1U})
+        world_.target(device)->lun.poke(core::checkpoint_offset_bytes + slot * core::checkpoint_slot_bytes,
+                                        "rot");
+    for (int node = 1; node <= world_.nodes(); ++node) world_.service(node).forget_replica();
+    note_newer_data();
+    world_.heal();
+    const auto have_read = [&] {
+      for (int node = 1; node <= world_.nodes(); ++node) {
+        const core::Core* core = world_.service(node).core();
+        if (core == nullptr || !core->quorum().observation() ||
+            !core->quorum().witnesses().unread_devices().empty())
+          return false;
+      }
+      return true;
+    };
+    if (!world_.run_until(have_read, Duration::seconds(30))) return "I4: a node does not read the witnesses";
+    if (!is_damaged) for_newer("lun-cut");
+    if (within(40'000, [] { return true; }))
+      return is_damaged ? "W17: the cluster starts before the mark of a damaged witness"
+                        : world_.missing_updates(true);
+    if (!is_kept()) return "W18: a newer witness was overwritten";
+    if (!refuses()) return "W17: no node says why the cluster does not start";
+    if (is_damaged) return "";
+    world_.heal();
+    return await_health() ? world_.missing_updates()
+                          : "W17: the cluster does not continue from the newer witness";
+  }
+
+  // The cluster starts from the snapshot, and may pass the sequence numbers of the newer witnesses.
+  std::string keeps_late_witness() {
+    if (!revert_majority()) return "I4: the cluster does not return after a snapshot";
+    note_newer_data();
+    world_.restart_history();
+    // The simulated wall clocks differ widely, but W16 expects a time after all earlier starts.
+    for (int node = 1; node <= world_.nodes(); ++node) act(fmt::format("wall {} 400000000000", node));
+    world_.heal();
+    for_newer("lun-cut");
+    if (!within(90'000, [&] { return world_.together(); })) return "W16: the nodes wait for a silent witness";
+    commit_updates(random_.chance(50) ? 1 : 80);
+    world_.run(Duration::seconds(2));
+    const auto incarnation = member().membership().incarnation();
+    const int node = world_.any_member();
+    const uint64_t fault = random_.below(5);
+    if (fault == 0) switch_off();
+    for_newer("lun-mend");
+    run_up_to(2500);
+    if (fault == 1 && world_.any_member() != 0) kill_owner();
+    if (fault == 2) for_all("power-off");
+    world_.heal();
+    const auto is_reported = [&] {
+      return world_.any_member() != 0 && world_.together() &&
+             std::ranges::is_permutation(listed(core::cluster::LostWitnesses), newer_);
+    };
+    world_.run_until([&] { return is_reported() || refuses(); }, Duration::seconds(90));
+    world_.run(Duration::seconds(1));
+    if (!is_kept()) return "W18: a newer witness was overwritten";
+    // With a fixed host id, a node may be unable to open the newer witnesses.
+    if (fault == 0 && world_.target(newer_.front())->lun.kind().nvme != TargetKind::Nvme::fixed_host_ids)
+      return refuses() ? "" : "W17: a forming node chooses one of two histories";
+    // After a fault, a node may have to form before the witnesses are marked.
+    if (fault <= 2 && refuses()) return "";
+    if (!within(30'000, is_reported)) return "W18: a newer witness is not reported";
+    if (fault > 2 && world_.service(node).core()->membership().incarnation() != incarnation)
+      return "a late witness stops the cluster";
+    if (std::string missing = world_.missing_updates(); !missing.empty()) return missing;
+    return fault == 4 ? returns_to_kept_witness() : replaces(newer_.front());
+  }
+
+  // The superblock of the kept witness now has a lower epoch than its log.
+  std::string returns_to_kept_witness() {
+    switch_off();
+    restore_snapshots();
+    world_.restart_history();
+    world_.heal();
+    if (!await_health() || member().updates().committed().value < kept_.begin()->second.first)
+      return "W17: the cluster does not continue from a kept witness";
+    commit_updates(1);
+    switch_off();
+    world_.heal();
+    return await_health() ? world_.missing_updates() : "I4: the cluster does not start again";
+  }
+
   World& world_;
   Random random_;
-  std::vector<std::string> devices_;
+  std::vector<std::string> devices_, newer_;
+  std::map<std::string, std::pair<uint64_t, std::map<uint64_t, std::string>>> kept_;  // by device
+  std::map<int, std::shared_ptr<const disk::Checkpoint>> replicas_;  // in the snapshots, by node
 };
 
 }  // namespace

@@ -88,6 +88,10 @@ class World final : private Witness, private Dependencies, private ServiceObserv
 
   // The witnesses in the newest superblock on any device.
   std::vector<std::string> witness_devices() const;
+  // The cluster starts from reverted witnesses, so updates are lost, and epochs repeat.
+  void restart_history();
+  // Returns the mark and everything after the disk heartbeat on a witness.
+  std::pair<uint64_t, std::map<uint64_t, std::string>> data_of_witness(const std::string& device);
   // "" = each witness has all checkpointed files. A member must exist.
   std::string missing_files();
 

@@ -104,6 +104,23 @@ void World::check_win(int node, const core::Core& core) {
         fmt::format("I1: node {} owns the quorum without a majority for ballot {}", node, won.ballot()));
 }
 
+void World::restart_history() {
+  acked_.clear();
+  told_.clear();
+  votes_.clear();
+  voters_.clear();
+  checker_.restart_history();
+}
+
+std::pair<uint64_t, std::map<uint64_t, std::string>> World::data_of_witness(const std::string& device) {
+  const LogicalUnit& lun = target(device)->lun;
+  auto parts = written_parts(lun);
+  std::erase_if(parts, [](const auto& part) { return part.first < core::checkpoint_offset_bytes; });
+  const auto disk_heartbeat =
+      core::decode_disk_heartbeat(lun.peek(core::disk_heartbeat_offset_bytes, core::block_bytes).data());
+  return {disk_heartbeat ? disk_heartbeat->logged : 0, std::move(parts)};
+}
+
 std::string World::missing_files() {
   const core::Tree& tree = wisest()->tree();
   for (const auto& device : witness_devices())

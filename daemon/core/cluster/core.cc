@@ -14,6 +14,12 @@
 #include "model/state/node_maintenance.h"
 
 namespace holdfast::core {
+namespace {
+
+// Enough for a witness to catch up and to get the next disk heartbeat.
+constexpr Duration last_marks_wait = Duration::seconds(1);
+
+}  // namespace
 
 Core::Core(CoreConfig config)
     : config_(std::move(config)),
@@ -94,6 +100,8 @@ void Core::run_timers() {
   quorum_.on_time(now_);
   if (auto devices = quorum_.witnesses().take_devices()) out_.witnesses = std::move(devices);
   majority_log_.on_time();
+  if (std::string line = majority_log_.take_report(); !line.empty()) out_.trace.push_back(std::move(line));
+  if (const uint64_t epoch = majority_log_.epoch_to_pass(); epoch != 0) membership_.pass_epoch(epoch, now_);
   membership_.on_time(now_);
   updates_.on_time(now_);
   if (!leaving()) {
@@ -461,10 +469,15 @@ void Core::continue_stopping() {
     if (stopping == nullptr) return;
   }
   const bool drained = can_leave(*stopping);
-  const bool outside = membership_.phase() == Phase::joining || membership_.phase() == Phase::forming;
+  const bool outside = membership_.phase() == Phase::joining || membership_.phase() == Phase::forming ||
+                       !majority_log_.refusal().empty();
   // Only a member can end its maintenance. Otherwise the groups would stay down until the maintenance expires.
   if (outside && may_be_in_maintenance() && now_ < stopping->join_until) return;
   if (!drained && !outside && now_ < stopping->deadline) return;
+  if (drained && membership_.view().members.size() == 1 && majority_log_.has_unmarked_witness()) {  // W16
+    stopping->marks_until = std::min(stopping->marks_until, now_ + last_marks_wait);
+    if (now_ < stopping->marks_until) return;
+  }
   if (!drained && !outside)
     out_.trace.push_back("The orderly stop timed out, so the resources are stopped by force");
   Leaving& leaving = begin_leaving(std::string(stopping->reason));

@@ -59,6 +59,7 @@ std::string Core::phase_text() const {
 std::string Core::phase_reason() const {
   if (const auto* leaving = std::get_if<Leaving>(&life_)) return leaving->reason;
   if (const auto* over = std::get_if<Over>(&life_)) return over->reason;
+  if (!majority_log_.refusal().empty()) return majority_log_.refusal();
   return reads_database() ? "reading the database of the cluster" : membership_.phase_reason();
 }
 
@@ -87,6 +88,7 @@ void Core::fill_witnesses(api::QuorumStatus* status) const {
     auto& shown = *status->add_witnesses();
     shown.set_device(witness.device());
     shown.set_reason(pool.problem_of(witness));
+    shown.set_diverged(pool.has_diverged(witness));
     if (const Witness* found = pool.find(witness.id()))
       for (const auto& name : found->queue.storage_system) shown.add_storage_system(name);
     for (const NodeId id : takes_part() ? members() : NodeSet::of(config_.self))

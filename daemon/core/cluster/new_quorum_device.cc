@@ -73,7 +73,11 @@ Task<Result<disk::Superblock>> NewQuorumDevice::check_unused(const Tree& tree, c
   const bool is_later = there.has_witnesses() ? std::pair(there.created_wall_ms(), there.promised()) >
                                                     std::pair(now.created_wall_ms(), now.ballot())
                                               : there.epoch() > now.epoch();
-  if (head.valid && is_later)
+  // After a rollback, the ballots may have passed those of a finished change that the cluster has forgotten.
+  const bool has_later_set = there.created_wall_ms() == now.created_wall_ms() &&
+                             there.witnesses().next().empty() &&
+                             there.witnesses().version() > now.witnesses().version();
+  if (head.valid && (is_later || has_later_set))
     co_return fail(ErrorCode::no_quorum,
                    "a newer membership of this cluster uses the LUN. Choose another LUN");
   // The file of a witness belongs to this cluster, even if its superblocks are damaged.

@@ -20,6 +20,8 @@ struct Stopping {
   Instant join_until;      // The deadline for a node in maintenance to join.
   bool told = false;       // `Stopping` has been proposed.
   bool committed = false;  // `Stopping` of this incarnation is in the database
+  Instant marks_until =
+      Instant::infinite();  // The last member waits for the marks of the witnesses until then.
 };
 // The node has given up its membership, and is stopping its resources.
 struct Leaving {

@@ -49,6 +49,11 @@ void WitnessChange::on_time(Instant now) {
     return write_set(std::move(set));
   }
   if (mark_lost_witnesses()) return;
+  // The administrator has asked for this change without knowing that it would destroy updates.
+  for (const auto& member : pool().newest().witnesses().current())
+    if (pool().has_diverged(member) && is_in(member.device(), wanted) &&
+        !is_in(member.device(), settings.get(cluster::LostWitnesses)))
+      return publish(now, wanted, with_reason(member.device(), pool().problem_of(member)));
   if (wanted.empty() || is_running_) return publish(now);
   if (is_reached(wanted)) return finish(now, wanted);
   if (joins_ >= joins_max)
@@ -92,13 +97,16 @@ void WitnessChange::write_set(disk::WitnessSet set) const {
   parts_.quorum.change_set(std::move(set));
 }
 
-// W12
+// W12, W18
 bool WitnessChange::mark_lost_witnesses() const {
   const disk::WitnessSet& present = pool().newest().witnesses();
   for (int i = 0; i < present.current_size(); ++i) {
-    if (present.current(i).lost() || !parts_.membership.has_gone_back(present.current(i).id())) continue;
+    const disk::Witness& member = present.current(i);
+    if (member.lost() || !(pool().has_diverged(member) || parts_.membership.has_gone_back(member.id())))
+      continue;
     disk::WitnessSet set = present;
     set.mutable_current(i)->set_lost(true);
+    set.mutable_current(i)->set_diverged(pool().has_diverged(member));
     // Only the other witnesses can accept the mark.
     if (!pool().majority_of(set, std::mem_fn(&Witness::is_writable))) continue;
     write_set(std::move(set));

@@ -59,7 +59,11 @@ void read_stored_file(WitnessPool& pool, StoredFile file, OnFileRead done) {
   const auto race = std::make_shared<Race>(Race{std::move(done)});
   const auto on_failure = [race, &pool] {
     if (--race->running > 0 || !race->done) return;
-    if (pool.majority([&](const Witness& witness) { return race->lacking.contains(witness.id); }))
+    const auto lacks = [&](const Witness& witness) { return race->lacking.contains(witness.id); };
+    const auto may_have = [&](const Witness& witness) {
+      return witness.is_used && witness.is_ahead_of_majority && !lacks(witness);
+    };
+    if (pool.majority(lacks) && std::ranges::none_of(pool.slots(), may_have))
       race->done(fail(ErrorCode::corrupt, "the files fail their checksum on a majority of the witnesses", 0,
                       "Find the damage with: holdfast quorum verify"));
     else

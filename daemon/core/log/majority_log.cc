@@ -1,11 +1,16 @@
 #include "core/log/majority_log.h"
 
 #include "base/crc32c.h"
+#include "build_config.h"
 
 namespace holdfast::core {
 namespace {
 
 using LogState = WitnessLog::State;
+
+bool is_read(const WitnessLog& log) {
+  return log.state() == LogState::read;
+}
 
 // Removes the pending updates after the last update that `logged` shares with them, and returns them.
 disk::LogBatch take_missing_updates(const std::vector<wire::Update>& logged, disk::Checkpoint* state) {
@@ -37,9 +42,11 @@ bool MajorityLog::majority(const Predicate& counts) const {
 void MajorityLog::reset() {
   phase_ = Phase::stopped;
   for (WitnessLog& log : logs_) log.stop();
+  for (Witness& witness : pool_.slots()) witness.is_ahead_of_majority = false;
   waiters_.clear();
   since_adopted_.reset();
-  durable_ = repair_serial_ = 0;
+  refusal_.clear();
+  durable_ = repair_serial_ = epoch_to_pass_ = 0;
 }
 
 void MajorityLog::recover(const disk::Superblock& superblock, RecoverOptions options,
@@ -49,6 +56,7 @@ void MajorityLog::recover(const disk::Superblock& superblock, RecoverOptions opt
   superblock_ = superblock;
   options_ = std::move(options);
   on_recovered_ = std::move(done);
+  awaits_logs_until_ = pool_.now() + all_witnesses_wait;
 }
 
 // A salvaged state can be newer than the last readable record.
@@ -58,9 +66,56 @@ auto MajorityLog::position_of(WitnessLog& log) -> Position {
   return {std::max(last.epoch, checkpoint.last_epoch()), std::max(last.sequence, checkpoint.sequence())};
 }
 
+// Returns a witness whose marked updates are not all in `history`, or null.
+const WitnessLog* MajorityLog::find_outside(const Lineage& history) const {
+  const auto found = std::ranges::find_if(
+      logs_, [&](const WitnessLog& log) { return log.witness().is_used && !log.is_contained_in(history); });
+  return found == logs_.end() ? nullptr : &*found;
+}
+
+// W16. An owner with a recovered database knows the history, and must not delay a failover.
+bool MajorityLog::awaits_logs() const {
+  return options_.thorough && pool_.now() < awaits_logs_until_ &&
+         std::ranges::any_of(logs_, [](const WitnessLog& log) {
+           return log.witness().is_used && log.witness().answers && !is_read(log);
+         });
+}
+
+// W9, W17. Without a rollback, the log with the highest position contains all marked updates.
+WitnessLog* MajorityLog::choose_log() {
+  const Lineage own = options_.thorough ? Lineage() : source_.lineage_until(0);
+  const auto rank = [&](WitnessLog& log) {
+    return std::pair(find_outside(log.lineage()) == nullptr, position_of(log));
+  };
+  WitnessLog* best = nullptr;
+  for (WitnessLog& log : logs_)
+    if (is_read(log) && log.is_intact() && !have_forked(log.lineage(), own) &&
+        (best == nullptr || rank(log) > rank(*best)))
+      best = &log;
+  return best;
+}
+
+std::string MajorityLog::device_of(const WitnessLog& log) const {
+  return pool_.device_of(log.witness().id).value_or(log.witness().device);
+}
+
+// W17. An owner with a recovered database continues its own history, and W18 keeps the other history.
+std::string MajorityLog::why_not_adopt(const Lineage& history) const {
+  const WitnessLog* outside = options_.thorough ? find_outside(history) : nullptr;
+  if (outside == nullptr) return {};
+  const bool is_usable = is_read(*outside) && outside->is_intact();
+  return fmt::format(
+      "witness {} has updates up to {} that other witnesses lack, {}, stop holdfastd on all nodes and run "
+      "'holdfast quorum rebuild{}'. See " HOLDFAST_DOC_DIR "/troubleshooting/quorum-rolled-back.md",
+      device_of(*outside), outside->marked(),
+      is_usable           ? "and lacks their updates. To choose a database"
+      : is_read(*outside) ? "but its log is damaged. To start without these updates"
+                          : "but its log cannot be read. To start without these updates",
+      is_usable ? " --from-witness DEVICE" : "");
+}
+
 // W9, W11
 void MajorityLog::adopt() {
-  const auto is_read = [](const WitnessLog& log) { return log.state() == LogState::read; };
   const auto counts = [&](const WitnessLog& log) {
     return is_read(log) && (log.is_intact() || !options_.thorough);
   };
@@ -76,18 +131,33 @@ void MajorityLog::adopt() {
     reset();
     return on_recovered_(std::move(adopted));
   }
-  WitnessLog* best = nullptr;
-  for (WitnessLog& log : logs_)
-    if (is_read(log) && log.is_intact() && (best == nullptr || position_of(log) > position_of(*best)))
-      best = &log;
-  last_ = best == nullptr ? Position() : position_of(*best);
-  if (best != nullptr) adopted = best->found();
-  // A replica has only committed updates, so it is ahead only after an unnoticed rollback.
-  if (const auto& replica = options_.archive;
-      replica && replica->sequence() > last_.second && replica->last_epoch() >= last_.first) {
-    adopted = {.checkpoint = *replica, .remark = "the witnesses are older than the replica of this node"};
-    last_ = {replica->last_epoch(), replica->sequence()};
+  if (awaits_logs()) return;
+  WitnessLog* best = choose_log();
+  Position end = best == nullptr ? Position() : position_of(*best);
+  Lineage history = best == nullptr ? Lineage() : best->lineage();
+  // A replica has only committed updates, so it is ahead only after a rollback.
+  const auto& replica = options_.archive;
+  const bool uses_replica =
+      replica && replica->sequence() > end.second && replica->last_epoch() >= end.first &&
+      (find_outside(lineage_of(*replica)) == nullptr || find_outside(history) != nullptr);
+  if (uses_replica) {
+    end = {replica->last_epoch(), replica->sequence()};
+    history = lineage_of(*replica);
   }
+  const std::string refusal = options_.thorough ? why_not_adopt(history) : "";
+  if (std::exchange(refusal_, refusal) != refusal && !refusal.empty())
+    report_ = "Cannot start the cluster: " + refusal;
+  epoch_to_pass_ = refusal.empty() && end.first >= superblock_.epoch() ? end.first : 0;
+  if (!refusal.empty() || epoch_to_pass_ != 0) return;
+  if (uses_replica)
+    adopted = {.checkpoint = *replica, .remark = "the witnesses are older than the replica of this node"};
+  else if (best != nullptr)
+    adopted = best->found();
+  last_ = end;
+  if (best != nullptr)
+    best->witness().is_ahead_of_majority = majority([&](const WitnessLog& log) {
+      return is_read(log) && log.is_intact() && log.lineage().last_sequence < best->marked();
+    });
   committed_ = adopted.committed;
   options_ = {};
   phase_ = Phase::adopted;
@@ -130,6 +200,16 @@ void MajorityLog::broadcast(const WitnessLog::Work& work, Done done) {
 bool MajorityLog::fits_slot(const WitnessLog::Checkpoint& checkpoint) const {
   return checkpoint.state.ByteSizeLong() + checkpoint.tree->size() + 2 * block_bytes <=
          superblock_.checkpoint_size_bytes();
+}
+
+// W18
+bool MajorityLog::keep_if_diverged(const WitnessLog& log) {
+  if (log.is_contained_in(source_.lineage_until(last_.second))) return false;
+  report_ = fmt::format(
+      "Witness {} has updates up to {} that the cluster lacks. Keeping its data, and continuing without it",
+      device_of(log), log.marked());
+  pool_.on_diverged(log.witness());
+  return true;
 }
 
 // W10
@@ -216,8 +296,8 @@ void MajorityLog::on_time() {
   }
   if (phase_ == Phase::reading) adopt();
   for (WitnessLog& log : logs_) {
-    if (phase_ != Phase::appending || log.state() != LogState::read) continue;
-    catch_up(log);
+    if (phase_ != Phase::appending || !is_read(log)) continue;
+    if (!keep_if_diverged(log)) catch_up(log);
     log.run();
   }
   const auto has_first = [&](const WitnessLog& log) { return log.serial() >= waiters_.front().serial; };
@@ -225,6 +305,7 @@ void MajorityLog::on_time() {
     const Waiter waiter = std::move(waiters_.front());
     waiters_.pop_front();
     durable_ = waiter.sequence;
+    for (Witness& witness : pool_.slots()) witness.is_ahead_of_majority = false;
     waiter.done({});
   }
   // A later owner may discard updates that are not durable, and their absence must not look like damage.
@@ -241,6 +322,12 @@ bool MajorityLog::has_completed(uint64_t witness_id, uint64_t serial) const {
 
 bool MajorityLog::is_current(uint64_t witness_id) const {
   return has_completed(witness_id, 1);
+}
+
+bool MajorityLog::has_unmarked_witness() const {
+  return std::ranges::any_of(pool_.slots(), [&](const Witness& witness) {
+    return witness.is_used && witness.answers && pool_.stored_mark(witness) < durable_;
+  });
 }
 
 bool MajorityLog::is_repaired(uint64_t witness_id) const {

@@ -19,6 +19,8 @@ class LogSource {
   virtual WitnessLog::Checkpoint logged_state(uint64_t committed) const = 0;
   // Returns the checkpointed files that updates after `sequence` have named, and that are still in use.
   virtual std::vector<StoredFile> files_after(uint64_t sequence) const = 0;
+  // Returns the history of the committed updates, and of the later updates up to `sequence`.
+  virtual Lineage lineage_until(uint64_t sequence) const = 0;
 };
 
 class MajorityLog final : public UpdateLog {
@@ -53,6 +55,14 @@ class MajorityLog final : public UpdateLog {
   bool has_lost_files() const;
   // True if the witness has caught up, and follows the log.
   bool is_current(uint64_t witness_id) const;
+  // True if a witness answers, but its disk heartbeat does not name the last durable update yet.
+  bool has_unmarked_witness() const;
+  // Explains why the recovery waits for a witness that is ahead of the other witnesses. Otherwise empty.
+  const std::string& refusal() const { return refusal_; }
+  // Returns a new line for the journal once.
+  std::string take_report() { return std::exchange(report_, {}); }
+  // Epochs never decrease in a log. If this is not 0, only a view with a higher epoch can recover.
+  uint64_t epoch_to_pass() const { return epoch_to_pass_; }
   // Call this after every event. It runs the callbacks.
   void on_time();
 
@@ -69,7 +79,13 @@ class MajorityLog final : public UpdateLog {
   static Position position_of(WitnessLog& log);
   bool fits_slot(const WitnessLog::Checkpoint& checkpoint) const;
   bool has_completed(uint64_t witness_id, uint64_t serial) const;
+  const WitnessLog* find_outside(const Lineage& history) const;
+  std::string device_of(const WitnessLog& log) const;
+  bool awaits_logs() const;
+  WitnessLog* choose_log();
+  std::string why_not_adopt(const Lineage& history) const;
   void adopt();
+  bool keep_if_diverged(const WitnessLog& log);
   void catch_up(WitnessLog& log);
   void broadcast(const WitnessLog::Work& work, Done done);
   void write_chunks(const WitnessLog::Chunk& first, const Done& done);
@@ -82,6 +98,9 @@ class MajorityLog final : public UpdateLog {
   disk::Superblock superblock_;
   RecoverOptions options_;
   std::function<void(RecoveredLog)> on_recovered_;
+  Instant awaits_logs_until_;
+  std::string refusal_, report_;
+  uint64_t epoch_to_pass_ = 0;
   Position adopted_, last_;
   uint64_t committed_ = 0;  // according to the adopted log
   uint64_t durable_ = 0;

@@ -23,8 +23,15 @@ void WitnessLog::start(const disk::Superblock& superblock, RecoverOptions option
   log_.recover(superblock, std::move(options), [this](RecoveredLog found) {
     if (!found.status && found.status.error().code != ErrorCode::corrupt) return completion(0)(found.status);
     found_ = std::move(found);
+    lineage_ = lineage_of(found_.checkpoint);
+    for (const auto& update : found_.updates) lineage_.add(update);
     state_ = State::read;
   });
+}
+
+bool WitnessLog::is_contained_in(const Lineage& history) const {
+  return marked() <= history.last_sequence &&
+         !(state_ == State::read && have_forked(lineage_, history, marked()));
 }
 
 void WitnessLog::stop() {

@@ -10,6 +10,7 @@
 
 #include "core/log/file_reads.h"
 #include "core/log/log_manager.h"
+#include "model/lun/lineage.h"
 
 namespace holdfast::core {
 
@@ -47,6 +48,11 @@ class WitnessLog {
   State state() const { return state_; }
   RecoveredLog& found() { return found_; }  // in the state `read`
   bool is_intact() const { return found_.status.has_value(); }
+  const Lineage& lineage() const { return lineage_; }  // of found()
+  // The last update that this witness knows to have been durable on a majority.
+  uint64_t marked() const { return std::max(witness_.logged, found_.committed); }
+  // True if `history` has the updates up to marked(). Only its length counts until the log was read.
+  bool is_contained_in(const Lineage& history) const;
   const LogManager& log() const { return log_; }
   uint64_t serial() const { return serial_; }
   bool is_idle() const { return state_ == State::following && !is_busy_ && backlog_.empty(); }
@@ -80,6 +86,7 @@ class WitnessLog {
   uint64_t starts_ = 0;  // cancels the completions of an earlier start
   uint64_t votes_ = 0, epoch_ = 0, serial_ = 0;
   RecoveredLog found_;
+  Lineage lineage_;
   std::deque<Item> backlog_;
   uint64_t backlog_bytes_ = 0;
   bool is_busy_ = false;

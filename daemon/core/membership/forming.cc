@@ -1,6 +1,7 @@
 // Forms a cluster when no member answers (docs/internals/protocols/membership.md).
 #include <algorithm>
 
+#include "base/strings.h"
 #include "build_config.h"
 #include "core/membership/membership.h"
 #include "model/lun/lineage.h"
@@ -135,6 +136,9 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
     if (here && !evicted && forms_first(id, it->second))
       return fmt::format("{} forms the cluster", events_.node_name(id));
   }
+  if (const auto unread = quorum_.witnesses().unread_devices();
+      !unread.empty() && now - reached_since_ < all_witnesses_wait)  // W16
+    return fmt::format("waiting briefly for these witnesses, which may have newer updates: {}", join(unread));
   if (superblock.orderly_shutdown() || all_here) return {};
   // The quorum owner may be alive but unreachable, so its key and disk heartbeat must stay unchanged long
   // enough.
@@ -162,6 +166,10 @@ void Membership::tick_joining(Instant now) {
     written_since_ = {};
   else if (written_since_.is_never())
     written_since_ = seen->changed_at;
+  if (const auto& seen = quorum_.observation(); !seen || now - seen->read_at > all_witnesses_wait)
+    reached_since_ = {};
+  else if (reached_since_.is_never())
+    reached_since_ = now;
   std::string why = why_not_form(now, &formed_over_);
   if (!why.empty()) {
     phase_reason_ = why;
@@ -188,8 +196,16 @@ void Membership::tick_joining(Instant now) {
   request.configured = NodeSet(superblock.configured_nodes()) | NodeSet::of(self_);
   request.time_limit = forming_timeout;
   highest_promise_ = view.epoch.value;
+  // After a rollback of the majority, a silent witness has higher ballots. They must not outrank this view.
+  if (!quorum_.witnesses().unread_devices().empty()) quorum_.witnesses().skip_ballots(events_.wall_ms());
   events_.trace("Forming the cluster in " + view.text());
   quorum_.arbitrate(std::move(request));
+}
+
+void Membership::pass_epoch(uint64_t epoch, Instant now) {
+  if (!is_owner()) return;
+  highest_promise_ = std::max(highest_promise_, epoch);
+  enter_regroup(RegroupCause::quorum_rekey, fmt::format("the log of a witness has epoch {}", epoch), now);
 }
 
 }  // namespace holdfast::core

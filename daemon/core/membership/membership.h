@@ -68,6 +68,7 @@ class MembershipEvents {
   // True if the replica of a joining node has updates that the cluster lacks.
   virtual bool has_diverged(const wire::ReplicaState&) const { return false; }
   virtual bool runs_resources() const { return false; }
+  virtual uint64_t wall_ms() const { return 0; }
   // True if this node has lost its links or its gateway, and one of `rivals` may not have.
   virtual bool may_be_worse_than(NodeSet /*rivals*/) const { return false; }
   virtual void trace(const std::string& text) = 0;
@@ -92,7 +93,7 @@ struct PeerInfo {
   uint64_t echo_epoch = 0;
   NodeSet heard;
   uint64_t disk_epoch = 0, disk_ballot = 0;
-  std::vector<uint64_t> witnesses;  // The ids of those that it reaches.
+  std::vector<uint64_t> witnesses;                // The ids of those that it reaches.
   std::vector<uint64_t> rolled_back_witnesses;
   uint64_t quorum_created_ms = 0;
   wire::ReplicaState replica;
@@ -133,6 +134,8 @@ class Membership {
 
   // Members that did not acknowledge an update in time.
   void accuse(NodeSet suspects, Instant now);
+  // Makes the quorum owner start a view with an epoch above `epoch`.
+  void pass_epoch(uint64_t epoch, Instant now);
   // Only the coordinator of a regroup names the owner, so only it may call move_quorum().
   bool moves_quorum() const;
   void move_quorum(NodeId to, Instant now);
@@ -310,6 +313,7 @@ class Membership {
   // The holder and the superblock's view at the last attempt to form.
   ReservationKey found_holder_;
   Predecessor found_over_;
+  Instant reached_since_;  // Since when this node, outside a view, has been reading the quorum.
   Instant written_since_;  // Since when this node, outside a view, has seen steady writes to the quorum.
   Instant formed_over_;    // The last disk heartbeat of the silent view that this view replaced.
   Instant leave_at_;       // When to leave after being pruned or defeated.

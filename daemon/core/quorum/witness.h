@@ -47,6 +47,9 @@ struct Witness {
   Instant read_at;
   std::string problem;
 
+  // MajorityLog sets this field while a reverted majority catches up from this witness.
+  bool is_ahead_of_majority = false;
+
   // Majority sets these fields.
   Progress progress = Progress::none;
   bool is_busy = false;    // a job is queued or running

@@ -115,7 +115,7 @@ void WitnessPool::assign_slots() {
   for (Witness& slot : slots_) {
     slot.is_used = std::any_of(members.begin(), members.end(), [&](const disk::Witness& member) {
       return slot.id == member.id() && slot.device == local_name(member) && !member.lost() &&
-             !has_gone_back(member.id()) &&
+             !has_gone_back(member.id()) && !has_diverged(member) &&
              slot.head.superblock.created_wall_ms() == newest().created_wall_ms();
     });
     if (!slot.is_used) slot.progress = std::min(slot.progress, Progress::read);
@@ -154,6 +154,7 @@ void WitnessPool::learn(const disk::Superblock& vote) {
   if (vote.created_wall_ms() != newest().created_wall_ms()) {
     histories_.clear();
     gone_back_.clear();
+    diverged_.clear();
   }
   if (!observation_) observation_.emplace().head.valid = true;
   observation_->head.superblock = vote;
@@ -209,6 +210,26 @@ void WitnessPool::on_written(const Witness& witness, const WitnessAge& age) {
   observation_->changed_at = witness.queue.now();
 }
 
+void WitnessPool::on_diverged(const Witness& witness) {
+  diverged_.insert(witness.id);
+  assign_slots();
+}
+
+uint64_t WitnessPool::stored_mark(const Witness& witness) const {
+  const auto history = histories_.find(witness.id);
+  return history == histories_.end() ? 0
+                                     : history->second.seen.disk_heartbeat.value_or(DiskHeartbeat()).logged;
+}
+
+std::vector<std::string> WitnessPool::unread_devices() const {
+  std::vector<std::string> devices;
+  for (const auto& member : all_witnesses(newest().witnesses()))
+    if (const Witness* slot = slot_of(member);
+        !member.lost() && (slot == nullptr || slot->read_at.is_never()))
+      devices.push_back(member.device());
+  return devices;
+}
+
 Instant WitnessPool::majority_time(Instant Witness::*time) const {
   Instant newest;
   for (const Witness& slot : slots_)
@@ -238,11 +259,12 @@ uint64_t WitnessPool::smallest_bytes() const {
 
 bool WitnessPool::is_lost(const disk::Witness& member) const {
   const Witness* slot = slot_of(member);
-  return member.lost() || has_gone_back(member.id()) ||
+  return member.lost() || has_gone_back(member.id()) || has_diverged(member) ||
          (slot != nullptr && slot->answers && find(member.id()) == nullptr);
 }
 
 std::string WitnessPool::problem_of(const disk::Witness& member) const {
+  if (has_diverged(member)) return "the witness has updates that the cluster lacks";
   if (member.lost() || has_gone_back(member.id())) return "the witness has returned with older data";
   const Witness* slot = slot_of(member);
   if (slot == nullptr || (!slot->answers && slot->problem.empty())) return "the witness has not answered yet";

@@ -34,15 +34,19 @@ class WitnessPool {
   // A superblock with an earlier creation time dates from before a rebuild.
   void expect_created(uint64_t created_ms);
   void set_now(Instant now);
+  Instant now() const { return first_.now(); }
   // Returns the queue that waits for the result, or null.
   LunQueue* queue_of(const LunResult& result);
 
   void on_read(Witness& witness, HeadView head, const std::optional<DiskHeartbeat>& disk_heartbeat);
   void on_written(const Witness& witness, const WitnessAge& age);
+  // The witness has updates that the cluster lacks, and stops counting (W18).
+  void on_diverged(const Witness& witness);
   // Makes `vote` the newest superblock if it is newer.
   void learn(const disk::Superblock& vote);
   // Returns a ballot above all that this node has seen or used.
   uint64_t next_ballot() { return ++highest_promise_; }
+  void skip_ballots(uint64_t last) { highest_promise_ = std::max(highest_promise_, last); }
   uint64_t highest_promise() const { return highest_promise_; }
 
   // References stay valid, but a slot can get another device.
@@ -73,6 +77,13 @@ class WitnessPool {
   std::optional<std::string> device_of(uint64_t id) const;
   uint64_t smallest_bytes() const;
   bool has_gone_back(uint64_t id) const { return gone_back_.contains(id); }
+  bool has_diverged(const disk::Witness& member) const {
+    return member.diverged() || diverged_.contains(member.id());
+  }
+  // Returns the mark in the last disk heartbeat that this node has read or written there.
+  uint64_t stored_mark(const Witness& witness) const;
+  // Returns the devices of the members that may still count, but have never answered this node.
+  std::vector<std::string> unread_devices() const;
   bool is_lost(const disk::Witness& member) const;
   // These return an empty string if there is no problem.
   std::string problem_of(const disk::Witness& member) const;
@@ -105,7 +116,7 @@ class WitnessPool {
   std::vector<disk::Witness> candidates_;
   std::optional<HeadObservation> observation_;
   std::map<uint64_t, History> histories_;  // by id
-  std::set<uint64_t> gone_back_;
+  std::set<uint64_t> gone_back_, diverged_;
   uint64_t highest_promise_ = 0, expected_created_ms_ = 0;
   std::string mismatch_;
   std::optional<std::string> rebuilt_device_;

@@ -5,6 +5,7 @@
 #include "base/strings.h"
 #include "base/text/shell_word.h"
 #include "base/witness_name.h"
+#include "build_config.h"
 #include "model/codes/codes.h"
 #include "model/lun/survival.h"
 #include "model/quorum/witnesses.h"
@@ -23,6 +24,13 @@ void warn_of_witness(const api::WitnessStatus& witness, api::Status* status) {
     return warn(status, warning::witness_lost, subject,
                 fmt::format("witness {} is on an evicted node", device),
                 fmt::format("Replace it with: {}", recommended_set_command(*status)));
+  if (witness.diverged())
+    return warn(
+        status, warning::witness_lost, subject,
+        fmt::format("witness {} has updates that the cluster lacks, because the other witnesses were rolled "
+                    "back. It keeps its data, and no longer counts",
+                    device),
+        "See " HOLDFAST_DOC_DIR "/troubleshooting/quorum-rolled-back.md");
   const auto& all = status->quorum().witnesses();
   const auto is_lost = [](const api::WitnessStatus& other) { return other.state() == "lost"; };
   if (is_lost(witness) && 2 * std::count_if(all.begin(), all.end(), is_lost) > all.size())

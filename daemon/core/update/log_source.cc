@@ -26,6 +26,13 @@ WitnessLog::Checkpoint UpdateManager::logged_state(uint64_t committed) const {
           std::make_shared<const std::string>(tree.serialized_as_field(disk::Checkpoint::kTreeFieldNumber))};
 }
 
+Lineage UpdateManager::lineage_until(uint64_t sequence) const {
+  Lineage lineage = lineage_of(tree_, committed_);
+  for (const auto& update : pending_)
+    if (update.sequence() <= sequence) lineage.add(update);
+  return lineage;
+}
+
 std::vector<StoredFile> UpdateManager::files_after(uint64_t sequence) const {
   const auto names_files = [&](const wire::Update& update) {
     const auto& changes = update.transaction().changes();

@@ -93,6 +93,7 @@ class UpdateManager final : public LogSource {
   const UpdateLog& log() const { return *log_; }
   WitnessLog::Checkpoint logged_state(uint64_t committed) const override;
   std::vector<StoredFile> files_after(uint64_t sequence) const override;
+  Lineage lineage_until(uint64_t sequence) const override;
 
   // A view was installed. `superblock`: layout of the LUN, when this node is its owner.
   void on_view(const View& view, const disk::Superblock* superblock, Instant now);

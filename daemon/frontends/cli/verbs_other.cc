@@ -32,6 +32,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
              "administrator of a witness is trusted like that of an array.",
              set, quorum_set);
   v->add_option("DEVICE", set->devices, "node:NAME, witness://…, iscsi://… or /dev/disk/by-id/…")->required();
+  v->add_flag("--force", set->force, "Format a witness even if it has updates that the cluster lacks");
 
   auto verify = std::make_shared<VerifyOptions>();
   v = r.verb(quorum, "verify", "Check the quorum LUN or each witness for damage, without changing it",
@@ -50,7 +51,9 @@ void add_other_verbs(CLI::App* root, Registry& r) {
              rebuild, quorum_rebuild);
   r.here(v);
   v->add_option("--device", rebuild->device, "Use this device, and write it into holdfast.toml");
-  v->add_option("--from", rebuild->from, "Use this backup file instead of the replica");
+  CLI::Option* from = v->add_option("--from", rebuild->from, "Use this backup file instead of the replica");
+  v->add_option("--from-witness", rebuild->from_witness, "Use the log of this witness instead of the replica")
+      ->excludes(from);
   v->add_flag("--force", rebuild->force,
               "Overwrite the device even if it does not belong to this cluster, or cannot be fenced");
 

@@ -64,6 +64,37 @@ std::optional<uint64_t> last_shared_update(const Tree& own, const Tree& other) {
   return shared;
 }
 
+void Lineage::add(const wire::Update& update) {
+  last_sequence = update.sequence();
+  for (const auto& change : update.transaction().changes())
+    if (change.name() == marker_id.name && parent_path(change.key()) == start_markers_key)
+      starts[last_sequence] = change.value().number();
+}
+
+Lineage lineage_of(const Tree& tree, Sequence committed) {
+  Lineage lineage{{}, committed.value};
+  for (const StartMarker& marker : read_markers(tree)) lineage.starts[marker.sequence] = marker.id;
+  return lineage;
+}
+
+Lineage lineage_of(const disk::Checkpoint& checkpoint) {
+  Lineage lineage{{}, checkpoint.sequence()};
+  for (const auto& key : checkpoint.tree().keys())
+    if (parent_path(key.path()) == start_markers_key)
+      for (const auto& [name, value] : key.values())
+        if (name == marker_id.name) lineage.starts[key.changed_at()] = value.number();
+  return lineage;
+}
+
+bool have_forked(const Lineage& a, const Lineage& b, uint64_t until) {
+  // Each history may have dropped the markers before its oldest marker.
+  const auto oldest = [](const Lineage& one) { return one.starts.empty() ? 0 : one.starts.begin()->first; };
+  const uint64_t first = std::max(oldest(a), oldest(b));
+  const uint64_t last = std::min({a.last_sequence, b.last_sequence, until});
+  return first <= last && !std::equal(a.starts.lower_bound(first), a.starts.upper_bound(last),
+                                      b.starts.lower_bound(first), b.starts.upper_bound(last));
+}
+
 uint64_t quorum_created_ms(const Tree& tree) {
   const auto markers = read_markers(tree);
   return markers.empty() ? 0 : markers.front().created_ms;

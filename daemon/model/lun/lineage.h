@@ -5,6 +5,7 @@
 // marker to the database. See docs/internals/protocols/quorum.md, "The current LUN".
 #pragma once
 
+#include <map>
 #include <optional>
 
 #include "model/database/tree.h"
@@ -34,5 +35,19 @@ ReplicaRelation relate_replica(const wire::ReplicaState& replica, const Tree& tr
 // A rebuilt or rolled back quorum uses sequence numbers again. Returns the update before the first start that
 // `other` has and `own` lacks, or nothing if there is no such start.
 std::optional<uint64_t> last_shared_update(const Tree& own, const Tree& other);
+
+// Identifies a history of updates.
+struct Lineage {
+  std::map<uint64_t, uint64_t> starts;  // the ids of the newest start markers, by sequence number
+  uint64_t last_sequence = 0;
+
+  // Extends the history by the next update.
+  void add(const wire::Update& update);
+};
+Lineage lineage_of(const Tree& tree, Sequence committed);
+Lineage lineage_of(const disk::Checkpoint& checkpoint);
+
+// True if the start markers differ at an update that both histories have, and that is not after `until`.
+bool have_forked(const Lineage& a, const Lineage& b, uint64_t until = UINT64_MAX);
 
 }  // namespace holdfast::core

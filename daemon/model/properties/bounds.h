@@ -179,6 +179,8 @@ constexpr Duration forming_grace(const Timing& t) {
 constexpr Duration forming_wait(const Timing& t) {
   return t.quorum_stall_max + lease(t);
 }
+// A forming node waits this long for the witnesses beyond a majority, because they may reveal a rollback.
+inline constexpr Duration all_witnesses_wait = Duration::seconds(5);
 // Forming ignores older reads of the LUN.
 inline constexpr Duration head_fresh_max = Duration::seconds(2);
 // The pause after a failed attempt to form the cluster.

@@ -114,6 +114,7 @@ constexpr FixedTime fixed[] = {
   {"arbitration_pause", arbitration_pause, "Delay between later arbitration rounds", "daemon/core/quorum/arbitration.cc"},
   {"forming_timeout", forming_timeout, "Arbitration timeout when forming", "daemon/core/membership/forming.cc"},
   {"forming_pause", forming_pause, "Delay between attempts to form", "daemon/core/membership/regroup.cc"},
+  {"all_witnesses_wait", all_witnesses_wait, "How long a forming node waits for the witnesses beyond a majority", "daemon/core/membership/forming.cc"},
   {"head_fresh_max", head_fresh_max, "Maximum age of the LUN state on which a node forms", "daemon/core/membership/forming.cc"},
   {"redial_max", redial_max, "Maximum delay between connection attempts", "daemon/service/transport/transport.h"},
   {"request_hold_max", request_hold_max, "A change is refused when the quorum does not answer", "daemon/core/update/update_manager.h"},

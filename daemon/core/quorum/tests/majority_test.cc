@@ -129,6 +129,7 @@ struct Owner final : LogSource {
     return {state, std::make_shared<const std::string>()};
   }
   std::vector<StoredFile> files_after(uint64_t) const override { return files; }
+  Lineage lineage_until(uint64_t sequence) const override { return {{}, std::max(committed, sequence)}; }
 
   Devices& devices;
   const uint64_t id;

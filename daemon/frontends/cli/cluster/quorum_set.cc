@@ -5,10 +5,12 @@
 #include "base/disk_identity.h"
 #include "base/text/wwn.h"
 #include "base/witness_name.h"
+#include "build_config.h"
 #include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "iscsi/block/disk_name.h"
 #include "model/lun/survival.h"
+#include "model/quorum/witnesses.h"
 #include "ops/session/read.h"
 #include "ops/session/redact.h"
 #include "ops/session/service.h"
@@ -69,8 +71,8 @@ SetPreview preview_set(const api::Status& status, const std::vector<std::string>
 }
 
 // With `old`, the typed devices replace only that witness.
-int change_witnesses(Context& c, const std::vector<std::string>& typed, const std::string& old,
-                     bool replaces) {
+int change_witnesses(Context& c, const std::vector<std::string>& typed, const std::string& old, bool replaces,
+                     bool force = false) {
   if (std::ranges::any_of(typed, [](const auto& word) { return word.starts_with(witness::Token::prefix); }))
     return report(c, {ErrorCode::invalid_argument, 0, "Cannot change the witnesses: a token is not a device",
                       "Get the name of the device with: holdfast witness join TOKEN"});
@@ -90,6 +92,16 @@ int change_witnesses(Context& c, const std::vector<std::string>& typed, const st
             fmt::format("Cannot replace witness {}: the witnesses are {}", shown_device(old), join(present)),
             "Repeat the command with one of these devices after --old"});
   for (const auto& device : typed) devices.push_back(witness_name(device, present));
+
+  for (const auto& witness : status->quorum().witnesses())
+    if (witness.diverged() && is_in(witness.device(), devices) && !force)
+      return report(
+          c, {ErrorCode::conflict, 0,
+              fmt::format("Cannot format witness {}: the witness has updates that the cluster lacks",
+                          witness.device()),
+              fmt::format("Read " HOLDFAST_DOC_DIR
+                          "/troubleshooting/quorum-rolled-back.md. To destroy these updates, run: {} --force",
+                          core::quorum_set_command(devices))});
 
   api::WhatIf trial;
   api::Command& command = *trial.add_commands();
@@ -121,7 +133,7 @@ int quorum_set(Context& c, const QuorumSetOptions& given) {
   QuorumSetOptions o = given;
   for (auto& device : o.devices)
     if (const int no = expand_disk_suffix(c, DiskAccess::write, &device)) return no;
-  return change_witnesses(c, o.devices, "", false);
+  return change_witnesses(c, o.devices, "", false, o.force);
 }
 
 int quorum_replace(Context& c, const ChangeOptions& given) {

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "base/text/shell_word.h"
 #include "base/witness_name.h"
 #include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
@@ -35,7 +36,10 @@ struct VerifiedWitness {
 };
 
 Result<QuorumFindings> verify_witness(const std::vector<FoundWitness>& found, const disk::Witness& witness) {
-  Error problem{ErrorCode::corrupt, 0, "the witness has lost its data", ""};
+  Error problem{
+      ErrorCode::corrupt, 0,
+      witness.diverged() ? "the witness has updates that the cluster lacks" : "the witness has lost its data",
+      ""};
   for (const auto& one : found) {
     if (one.superblock && one.superblock->witness_id() == witness.id() && !witness.lost())
       return verify_quorum(one.config);
@@ -200,8 +204,12 @@ bool use_newer_log(const NodeConfig& config, Result<disk::Backup>* own) {
                       state.sequence());
   };
   bool is_newer = false;
-  for (const auto& witness : find_witnesses(config)) {
+  const auto witnesses = find_witnesses(config);
+  const auto members = core::all_witnesses(newest_superblock(witnesses).witnesses());
+  for (const auto& witness : witnesses) {
     if (!witness.superblock || !witness.superblock->has_witnesses()) continue;
+    const auto member = std::ranges::find(members, witness.superblock->witness_id(), &disk::Witness::id);
+    if (member != members.end() && member->diverged()) continue;
     auto found = verify_quorum(witness.config);  // check_old_witnesses() reports a silent witness
     if (!found || !found->usable || (*own && age(found->state) <= age((*own)->state()))) continue;
     *own = disk::Backup();
@@ -209,6 +217,29 @@ bool use_newer_log(const NodeConfig& config, Result<disk::Backup>* own) {
     is_newer = true;
   }
   return is_newer;
+}
+
+Result<disk::Backup> read_witness(const NodeConfig& config, const std::string& device) {
+  const std::string action = fmt::format("Cannot rebuild the quorum from witness {}", shown_device(device));
+  std::vector<std::string> devices;
+  for (const auto& witness : find_witnesses(config)) {
+    devices.push_back(witness.device);
+    if (witness.device != device) continue;
+    if (!witness.superblock) return fail(action, witness.superblock.error());
+    auto found = verify_quorum(witness.config);
+    if (!found) return fail(action, found.error());
+    if (!found->usable)
+      return fail(ErrorCode::corrupt, action + ": its log is damaged", 0,
+                  "Show the damage with: holdfast quorum verify --device " + shell_word(device));
+    disk::Backup backup;
+    *backup.mutable_state() = std::move(found->state);
+    return backup;
+  }
+  return fail(
+      ErrorCode::not_found,
+      fmt::format("{}: {}", action,
+                  devices.empty() ? "the quorum has only one device" : "the witnesses are " + join(devices)),
+      0, "Show the witnesses with: holdfast quorum verify");
 }
 
 // As they are to lie on the LUN: what it still holds of them is found to be the same.
@@ -289,7 +320,9 @@ int quorum_rebuild(Context& c, const RebuildOptions& given) {
   add_unlisted_witnesses(&*config);
   auto own = read_state(*config, "");
   const bool uses_log = use_newer_log(*config, &own);
-  auto backup = o.from.empty() ? own : read_state(*config, o.from);
+  auto backup = !o.from_witness.empty() ? read_witness(*config, o.from_witness)
+                : o.from.empty()        ? own
+                                        : read_state(*config, o.from);
   if (!backup) return report(c, backup.error());
   std::vector<std::string> notes;
   if (!own)
@@ -314,9 +347,10 @@ int quorum_rebuild(Context& c, const RebuildOptions& given) {
   tell_withheld(
       c, tree, "The rebuild loses these values. Use an administrator's backup, or set them again afterwards");
   const std::string what = "update " + std::to_string(backup->state().sequence()),
-                    source = !o.from.empty() ? o.from
-                             : uses_log      ? "the newest log of a witness"
-                                             : "the replica of this node";
+                    source = !o.from.empty()           ? o.from
+                             : !o.from_witness.empty() ? "the log of " + o.from_witness
+                             : uses_log                ? "the newest log of a witness"
+                                                       : "the replica of this node";
   std::vector<std::string> nodes;
   for (const auto& node : core::all_nodes(tree)) nodes.push_back(node.name);
   if (int no = confirm(

@@ -220,6 +220,7 @@ int quorum_verify(Context&, const VerifyOptions&);
 struct RebuildOptions {
   std::string device;  // empty: the configured device
   std::string from;    // a backup; empty: the replica of this node
+  std::string from_witness;
   bool force = false;
 };
 int quorum_rebuild(Context&, const RebuildOptions&);
@@ -227,6 +228,7 @@ int quorum_rebuild(Context&, const RebuildOptions&);
 // quorum_set.cc
 struct QuorumSetOptions {
   std::vector<std::string> devices;
+  bool force = false;
 };
 int quorum_set(Context&, const QuorumSetOptions&);
 int quorum_replace(Context&, const ChangeOptions&);  // `object` is the old witness, if there are several
