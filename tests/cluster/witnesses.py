@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import json
+import os
 import pathlib
 import signal
 import subprocess
@@ -23,6 +24,7 @@ class Witness:
         self.host, self.device = host, f"node:{host.name}"
         self.directory = host.folder / "state-witness"
         self.process: subprocess.Popen | None = None
+        self.environment: dict[str, str] = {}
 
     @property
     def build(self) -> pathlib.Path:
@@ -38,7 +40,7 @@ class Witness:
             return
         with open(self.host.log, "a") as log:
             self.process = subprocess.Popen([*self.host.inside, str(self.build / "bin/holdfast-witness"), "--dir", str(self.directory)],
-                                            stdout=log, stderr=log, start_new_session=True)
+                                            stdout=log, stderr=log, start_new_session=True, env=os.environ | self.environment)
         wait_for(f"the witness on {self.host.name} answers", lambda: self.cli("list", check=False).returncode == 0)
 
     def kill(self) -> None:
