@@ -180,7 +180,9 @@ Json to_json(const api::QuorumStatus& q, const api::Status& status) {
                          {"state", witness.state()},
                          {"reason", witness.reason()},
                          {"unreachable_from", list(witness.unreachable_from())},
-                         {"diverged", witness.diverged()}});
+                         {"diverged", witness.diverged()},
+                         {"read_latency_us", witness.read_latency_us()},
+                         {"write_latency_us", witness.write_latency_us()}});
   return {{"kind", q.kind()},
           {"device", q.device()},
           {"state", q.state()},

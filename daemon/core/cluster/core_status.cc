@@ -5,6 +5,7 @@
 #include "build_config.h"
 #include "core/cluster/core.h"
 #include "core/failover/placement/policy.h"
+#include "core/status/witness_status.h"
 #include "model/health/problem_kinds.h"
 #include "model/time/local_time.h"
 
@@ -89,6 +90,7 @@ void Core::fill_witnesses(api::QuorumStatus* status) const {
     shown.set_device(witness.device());
     shown.set_reason(pool.problem_of(witness));
     shown.set_diverged(pool.has_diverged(witness));
+    describe_latency(membership_.latency_of(witness.id()), membership_.timing(), &shown);
     if (const Witness* found = pool.find(witness.id()))
       for (const auto& name : found->queue.storage_system) shown.add_storage_system(name);
     for (const NodeId id : takes_part() ? members() : NodeSet::of(config_.self))

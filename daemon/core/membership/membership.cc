@@ -122,6 +122,10 @@ bool Membership::note_peer(PeerInfo& peer, Incarnation incarnation, int network,
   peer.disk_epoch = hb.disk_epoch();
   peer.disk_ballot = hb.disk_ballot();
   peer.witnesses.assign(hb.witnesses().begin(), hb.witnesses().end());
+  peer.witness_latencies.clear();
+  for (int i = 0; i < std::min(hb.witness_read_us_size(), hb.witness_write_us_size()); ++i)
+    peer.witness_latencies.push_back(
+        {Duration::microseconds(hb.witness_read_us(i)), Duration::microseconds(hb.witness_write_us(i))});
   peer.rolled_back_witnesses.assign(hb.rolled_back_witnesses().begin(), hb.rolled_back_witnesses().end());
   peer.quorum_created_ms = hb.quorum_created_ms();
   if (hb.has_replica()) peer.replica = hb.replica();
@@ -364,6 +368,11 @@ wire::Heartbeat Membership::make_heartbeat(Instant now) const {
     if (witness.answers && witness.id != 0)
       quorum_.witnesses().has_gone_back(witness.id) ? hb.add_rolled_back_witnesses(witness.id)
                                                     : hb.add_witnesses(witness.id);
+  for (int i = 0; is_owner() && i < hb.witnesses_size(); ++i) {
+    const WitnessLatency latency = latency_of(hb.witnesses(i));
+    hb.add_witness_read_us(static_cast<uint32_t>(latency.read.us()));
+    hb.add_witness_write_us(static_cast<uint32_t>(latency.write.us()));
+  }
   NodeSet heard = NodeSet::of(self_);
   for (const auto& [id, peer] : peers_)
     if (heard_recently(id, now) && peer.phase != Phase::leaving) heard.add(id);
@@ -612,6 +621,20 @@ bool Membership::reaches_witness(NodeId member, uint64_t id) const {
     return own != nullptr && own->answers;
   const auto peer = peers_.find(member);
   return peer != peers_.end() && is_in(id, peer->second.witnesses);
+}
+
+WitnessLatency Membership::latency_of(uint64_t witness_id) const {
+  if (view_.owner == self_) {
+    const Witness* own = quorum_.witnesses().find(witness_id);
+    if (own == nullptr || !own->answers) return {};
+    return {own->queue.reads.median(), own->queue.writes.median()};
+  }
+  const auto owner = peers_.find(view_.owner);
+  if (owner == peers_.end()) return {};
+  const PeerInfo& peer = owner->second;
+  for (size_t i = 0; i < std::min(peer.witnesses.size(), peer.witness_latencies.size()); ++i)
+    if (peer.witnesses[i] == witness_id) return peer.witness_latencies[i];
+  return {};
 }
 
 bool Membership::has_gone_back(uint64_t witness_id) const {

@@ -1,5 +1,7 @@
 #include "core/quorum/lun_queue.h"
 
+#include "model/lun/layout.h"
+
 namespace holdfast::core {
 
 void LunQueue::push(std::function<Task<void>()> job, bool urgent) {
@@ -27,8 +29,9 @@ void LunQueue::pump() {
 void LunQueue::wait_for(OpAwait* await, std::coroutine_handle<> handle) {
   await->op.token = next_token_++;
   awaited_ = await;
+  issued_at_ = now_;
   waiting_ = handle;
-  issue_(std::move(await->op));  // The kind and the token remain valid.
+  issue_(std::move(await->op));  // The numbers in it remain valid.
 }
 
 void LunQueue::wait_until(Instant when, std::coroutine_handle<> handle) {
@@ -52,6 +55,11 @@ void LunQueue::on_result(LunResult result, Instant now) {
     }
   } else if (result.session_lost() || await->op.kind == LunOp::Kind::close) {
     open = false;
+  }
+  if (const LunOp& op = await->op; op.offset_bytes < head_bytes) {
+    if (op.kind == LunOp::Kind::read && result.ok()) reads.add(now - issued_at_);
+    if (op.kind == LunOp::Kind::write && (result.ok() || result.code == ErrorCode::timeout))
+      writes.add(now - issued_at_);
   }
   if (!result.ok()) last_error = result.message;
   await->result = std::move(result);

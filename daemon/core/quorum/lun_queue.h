@@ -8,6 +8,7 @@
 
 #include "core/quorum/lun_op.h"
 #include "core/quorum/task.h"
+#include "model/lun/latency.h"
 
 namespace holdfast::core {
 
@@ -58,6 +59,7 @@ class LunQueue {
   std::vector<std::string> identities;
   bool preempt_and_abort = false;
   std::string last_error;
+  LatencyMeter reads, writes;  // of the superblocks and the disk heartbeat
 
   // Opens the session when it is not open. False: unreachable (last_error says why).
   Task<bool> ensure_open(Duration deadline);
@@ -66,6 +68,7 @@ class LunQueue {
   void turn_to(std::string device) {
     device_ = std::move(device);
     open = false;
+    reads = writes = {};
   }
   const std::string& device() const { return device_; }  // empty: as configured
 
@@ -80,7 +83,7 @@ class LunQueue {
   OpAwait* awaited_ = nullptr;
   std::coroutine_handle<> waiting_;
   Instant wake_at_ = Instant::infinite();
-  Instant now_;
+  Instant now_, issued_at_;
   uint64_t next_token_;
   std::string device_;
   bool pumping_ = false;

@@ -8,6 +8,7 @@
 #include "build_config.h"
 #include "model/codes/codes.h"
 #include "model/lun/survival.h"
+#include "model/properties/bounds.h"
 #include "model/quorum/witnesses.h"
 
 namespace holdfast::core {
@@ -55,7 +56,56 @@ void warn_of_witness(const api::WitnessStatus& witness, api::Status* status) {
          "If this lasts, check it with: holdfast quorum verify");
 }
 
+// True if the other members can replace some member, but only with the help of `slow` or another slow witness.
+bool is_needed_by_failover(const api::WitnessStatus& slow, const api::Status& status) {
+  constexpr int32_t up = 0, paused = 2;
+  const auto is_member = [](const api::NodeStatus& node) {
+    return node.state() == up || node.state() == paused;
+  };
+  const auto& all = status.quorum().witnesses();
+  if (std::ranges::count_if(status.nodes(), is_member) < 2) return false;
+  return std::ranges::any_of(status.nodes(), [&](const api::NodeStatus& failed) {
+    const auto remains = [&](const api::WitnessStatus& witness) {
+      return (witness.state() == "current" || witness.state() == "behind") &&
+             node_of_witness(witness.device()) != failed.name();
+    };
+    const auto is_quick = [&](const api::WitnessStatus& witness) {
+      return remains(witness) && witness.needed_lease_margin_ms() == 0;
+    };
+    return is_member(failed) && remains(slow) && 2 * std::ranges::count_if(all, remains) > all.size() &&
+           2 * std::ranges::count_if(all, is_quick) <= all.size();
+  });
+}
+
+void warn_of_latency(const api::WitnessStatus& witness, api::Status* status) {
+  if (witness.needed_lease_margin_ms() == 0 || !is_needed_by_failover(witness, *status)) return;
+  std::string next = "Move the witness to a faster disk or network";
+  if (witness.needed_lease_margin_ms() <= timing_most.lease_margin.ms())
+    next += fmt::format(", or run: holdfast cluster set LeaseMarginMs={}", witness.needed_lease_margin_ms());
+  warn(status, warning::witness_slow, {.node = std::string(node_of_witness(witness.device()))},
+       fmt::format("witness {} needs {} ms for a read and {} ms for a write, so a failover would suspend the "
+                   "services on the other nodes",
+                   witness.device(), witness.read_latency_us() / 1000, witness.write_latency_us() / 1000),
+       next);
+}
+
 }  // namespace
+
+void describe_latency(const WitnessLatency& latency, const Timing& timing, api::WitnessStatus* witness) {
+  witness->set_read_latency_us(static_cast<uint32_t>(latency.read.us()));
+  witness->set_write_latency_us(static_cast<uint32_t>(latency.write.us()));
+  // The leases are renewed after the promise and the vote, which may follow a disk heartbeat. The other
+  // commands of an arbitration need no sync.
+  constexpr int writes = 3, other_commands = 8;
+  const Duration arbitration = latency.write * writes + latency.read * other_commands;
+  const Duration regroup = timing.heartbeat_interval + regroup_tick * 3;
+  // A margin that is too short for any arbitration is not the fault of the witness.
+  if (arbitration <= std::max(timing.lease_margin - regroup, arbitration_delay_step)) return;
+  // The reserve keeps the warning away when the latency varies.
+  constexpr int64_t step_ms = 100;
+  const int64_t needed_ms = (regroup + arbitration * 5 / 4).ms();
+  witness->set_needed_lease_margin_ms(static_cast<uint32_t>((needed_ms / step_ms + 1) * step_ms));
+}
 
 void describe_witnesses(api::Status* status) {
   if (status->nodes().empty() || (status->phase() != "member" && status->phase() != "regroup")) return;
@@ -70,6 +120,7 @@ void describe_witnesses(api::Status* status) {
          fmt::format("the only witness is on node '{}', so the loss of that node stops all groups",
                      survival.needed_nodes.front()),
          fmt::format("Add witnesses with: {}", recommended_set_command(*status)));
+  for (const auto& witness : witnesses) warn_of_latency(witness, status);
   for (const auto& shared : survival.shared)
     warn(status, warning::witnesses_shared, {}, shared,
          "Move one with: holdfast quorum replace DEVICE --old WITNESS");

@@ -119,6 +119,13 @@ void add_quorum(const api::Status& s, Exposition& out) {
   for (const auto& witness : q.witnesses())
     out.add_state({{"witness", witness.device()}}, {"current", "behind", "unreachable", "lost"},
                   witness.state());
+  out.gauge("holdfast_witness_latency_seconds",
+            "Time that the quorum owner needs to read or write a witness.");
+  for (const auto& witness : q.witnesses()) {
+    if (witness.write_latency_us() == 0) continue;
+    out.add({{"witness", witness.device()}, {"operation", "read"}}, witness.read_latency_us() / 1e6);
+    out.add({{"witness", witness.device()}, {"operation", "write"}}, witness.write_latency_us() / 1e6);
+  }
   out.gauge("holdfast_spare_witnesses", "Number of further witnesses that may fail.")
       .add({}, q.spare_witnesses());
   out.counter("holdfast_updates_total", "Number of database updates since the cluster was created.");

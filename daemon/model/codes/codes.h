@@ -65,6 +65,7 @@ inline constexpr const char* watchdog_needed = "watchdog-needed";
 inline constexpr const char* watchdog_stays_armed = "watchdog-stays-armed";
 inline constexpr const char* witness_failed = "witness-failed";
 inline constexpr const char* witness_lost = "witness-lost";
+inline constexpr const char* witness_slow = "witness-slow";
 inline constexpr const char* witnesses_shared = "witnesses-shared";
 inline constexpr const char* unknown = "unknown";  // reported by a release before 0.3
 }  // namespace warning

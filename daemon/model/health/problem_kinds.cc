@@ -93,6 +93,8 @@ constexpr auto warning_kinds = std::to_array<ProblemKind>({
     {warning::witness_failed, Severity::warning, "A witness does not answer, or is behind."},
     {warning::witness_lost, Severity::warning,
      "A witness has lost its data, or has updates that the cluster lacks."},
+    {warning::witness_slow, Severity::warning,
+     "A witness is so slow that a failover would suspend healthy services."},
     {warning::witnesses_shared, Severity::warning,
      "One failure would remove several witnesses, or the only witness and a node."},
     {warning::unknown, Severity::warning, "The warning comes from a release before 0.3.0.", ""},

@@ -176,6 +176,9 @@ void print_quorum(std::ostream& out, const api::Status& s) {
   if (q.witnesses().empty()) field(out, "Device", q.kind() + " " + q.device());
   for (const auto& witness : q.witnesses()) {
     std::string text = fmt::format("{}, {}", witness.device(), witness.state());
+    if (witness.write_latency_us() != 0)
+      text += fmt::format(", read {:.1f} ms, write {:.1f} ms", witness.read_latency_us() / 1e3,
+                          witness.write_latency_us() / 1e3);
     if (!witness.unreachable_from().empty())
       text += fmt::format(" (not reached by {})", join(witness.unreachable_from()));
     field(out, "Witness", with_reason(text, witness.reason()));

@@ -65,6 +65,51 @@ TEST_F(WitnessSummary, AFailedWitnessMakesTheOthersNeeded) {
   EXPECT_THAT(codes(), ElementsAre(warning::witness_lost));
 }
 
+TEST_F(WitnessSummary, ASlowWitnessCausesAWarningOnlyIfAFailoverNeedsIt) {
+  const WitnessLatency slow{Duration::milliseconds(1), Duration::milliseconds(200)};
+  make(2, {lun, "node:n1", "node:n2"});
+  describe_latency(slow, {}, &third());
+  EXPECT_THAT(codes(), ElementsAre(warning::witness_slow));
+  status.mutable_nodes()->RemoveLast();
+  EXPECT_THAT(codes(), ::testing::Not(::testing::Contains(warning::witness_slow)));
+  make(2, {lun, "witness://192.0.2.8", "witness://192.0.2.9"});
+  describe_latency(slow, {}, &third());
+  EXPECT_THAT(codes(), ElementsAre());
+  status.mutable_quorum()->mutable_witnesses(0)->set_state("unreachable");
+  EXPECT_THAT(codes(), ElementsAre(warning::witness_failed, warning::witness_slow));
+}
+
+TEST(WitnessLatency, TheNamedMarginIsSufficient) {
+  const auto needed_ms = [](int read_ms, int write_ms, int64_t margin_ms) {
+    api::WitnessStatus witness;
+    describe_latency({Duration::milliseconds(read_ms), Duration::milliseconds(write_ms)},
+                     {.lease_margin = Duration::milliseconds(margin_ms)}, &witness);
+    return witness.needed_lease_margin_ms();
+  };
+  EXPECT_EQ(needed_ms(0, 0, 100), 0U);
+  EXPECT_EQ(needed_ms(1, 50, 300), 0U);
+  EXPECT_EQ(needed_ms(1, 200, 800), 0U);
+  for (const auto& [read_ms, write_ms] : {std::pair{1, 100}, {30, 30}, {1, 600}}) {
+    const uint32_t named = needed_ms(read_ms, write_ms, 300);
+    EXPECT_GT(named, 300U);
+    EXPECT_EQ(needed_ms(read_ms, write_ms, named), 0U);
+  }
+}
+
+TEST(WitnessLatency, OneSlowCommandDoesNotCount) {
+  const Duration quick = Duration::milliseconds(2), slow = Duration::milliseconds(600);
+  LatencyMeter meter;
+  for (int i = 0; i < 5; ++i) meter.add(quick);
+  for (int i = 0; i < 2; ++i) {
+    meter.add(slow);
+    EXPECT_EQ(meter.median(), quick);
+    EXPECT_TRUE(meter.is_changing());
+  }
+  meter.add(slow);
+  EXPECT_EQ(meter.median(), slow);
+  EXPECT_FALSE(meter.is_changing());
+}
+
 TEST_F(WitnessSummary, WitnessesWithOneAddressFailTogether) {
   make(2, {"node:n1", "node:n2", "witness://192.0.2.2:7421/ab"});
   EXPECT_THAT(survival().needed_nodes, ElementsAre("n2"));
