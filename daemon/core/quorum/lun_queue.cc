@@ -29,8 +29,9 @@ void LunQueue::pump() {
 void LunQueue::wait_for(OpAwait* await, std::coroutine_handle<> handle) {
   await->op.token = next_token_++;
   awaited_ = await;
+  issued_at_ = now_;
   waiting_ = handle;
-  issue_(std::move(await->op));  // The kind, the token and the offset remain valid.
+  issue_(std::move(await->op));  // The numbers in it remain valid.
 }
 
 void LunQueue::wait_until(Instant when, std::coroutine_handle<> handle) {
@@ -60,6 +61,11 @@ void LunQueue::on_result(LunResult result, Instant now) {
   if (await->op.kind == LunOp::Kind::read &&
       std::exchange(open_count, result.open_count) != result.open_count)
     used_at = now;
+  if (const LunOp& op = await->op; op.offset_bytes < head_bytes) {
+    if (op.kind == LunOp::Kind::read && result.ok()) reads.add(now - issued_at_);
+    if (op.kind == LunOp::Kind::write && (result.ok() || result.code == ErrorCode::timeout))
+      writes.add(now - issued_at_);
+  }
   if (!result.ok()) last_error = result.message;
   await->result = std::move(result);
   std::exchange(waiting_, nullptr).resume();

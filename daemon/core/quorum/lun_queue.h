@@ -8,6 +8,7 @@
 
 #include "core/quorum/lun_op.h"
 #include "core/quorum/task.h"
+#include "model/lun/latency.h"
 
 namespace holdfast::core {
 
@@ -60,6 +61,7 @@ class LunQueue {
   std::string last_error;
   uint64_t open_count = 0;  // as last read
   Instant used_at;  // of the last write other than a disk heartbeat, or of the last change of `open_count`
+  LatencyMeter reads, writes;  // of the superblocks and the disk heartbeat
 
   // Opens the session when it is not open. False: unreachable (last_error says why).
   Task<bool> ensure_open(Duration deadline);
@@ -68,6 +70,7 @@ class LunQueue {
   void turn_to(std::string device) {
     device_ = std::move(device);
     open = false;
+    reads = writes = {};
   }
   const std::string& device() const { return device_; }  // empty: as configured
 
@@ -82,7 +85,7 @@ class LunQueue {
   OpAwait* awaited_ = nullptr;
   std::coroutine_handle<> waiting_;
   Instant wake_at_ = Instant::infinite();
-  Instant now_;
+  Instant now_, issued_at_;
   uint64_t next_token_;
   std::string device_;
   bool pumping_ = false;

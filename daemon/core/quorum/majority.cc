@@ -140,7 +140,8 @@ Progress Majority::goal_of(const Witness& witness) const {
 // W12 needs disk heartbeats after each change, because a rollback shows only in their counter.
 bool Majority::is_idle(const Witness& witness) const {
   return is_owner() && now_ < idle_until_ && witness.marked == witness.logged &&
-         witness.proven_at >= witness.queue.used_at + witness_idle_after;
+         witness.proven_at >= witness.queue.used_at + witness_idle_after &&
+         !witness.queue.writes.is_changing();
 }
 
 Instant Majority::next_job_at(const Witness& witness) const {
