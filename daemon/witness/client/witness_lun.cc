@@ -31,6 +31,7 @@ class WitnessLun final : public scsi::Lun {
                      reply.error());
     connection_ = std::move(*connection);
     size_bytes_ = reply->size_bytes();
+    has_sparse_reads_ = reply->has_sparse_reads();
     return {};
   }
   void close() override { connection_.reset(); }
@@ -41,7 +42,7 @@ class WitnessLun final : public scsi::Lun {
   Result<scsi::Capabilities> capabilities(Duration) override {
     if (!connection_) return closed();
     scsi::Capabilities can;
-    can.block_size = 4096;
+    can.block_size = block_bytes;
     can.block_count = size_bytes_ / can.block_size;
     can.vendor = "Holdfast";
     can.product = "file witness";
@@ -89,7 +90,7 @@ class WitnessLun final : public scsi::Lun {
 
   Status read(uint64_t offset, void* buffer, size_t size, Duration limit) override {
     const Instant deadline = uptime_now() + limit;
-    Request request = request_of(Request::READ);
+    Request request = request_of(has_sparse_reads_ ? Request::READ_SPARSE : Request::READ);
     for (size_t at = 0; at < size; at += transfer_bytes_max) {
       request.set_offset_bytes(offset + at);
       request.set_size_bytes(std::min(transfer_bytes_max, size - at));
@@ -122,6 +123,8 @@ class WitnessLun final : public scsi::Lun {
     if (connection_ && peers_->is_revoked(connection_->endorser())) close();
     if (!connection_) return closed();
     auto reply = connection_->call(request, deadline);
+    if (reply && request.kind() == Request::READ_SPARSE)
+      if (const Status restored = restore_zeros(&*reply); !restored) reply = fail(restored.error());
     if (reply && reply->data().size() != request.size_bytes())
       reply = fail(ErrorCode::corrupt, "the reply has the wrong size");
     if (reply) {
@@ -147,6 +150,7 @@ class WitnessLun final : public scsi::Lun {
   const std::shared_ptr<const Peers> peers_;
   std::optional<Connection> connection_;
   uint64_t size_bytes_ = 0;
+  bool has_sparse_reads_ = false;
   ReservationKey holder_;
   bool is_slow_ = false;  // The last failed open had connected, and then timed out.
 };

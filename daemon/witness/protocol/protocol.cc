@@ -17,6 +17,35 @@ std::string endorsed_text(const std::string& fingerprint) {
 
 }  // namespace
 
+void omit_zeros(Reply* reply) {
+  std::string kept;
+  for (size_t at = 0; at < reply->data().size(); at += block_bytes) {
+    const auto block = std::string_view(reply->data()).substr(at, block_bytes);
+    const size_t length = block.find_last_not_of('\0') + 1;  // npos + 1 is 0
+    reply->add_block_lengths(static_cast<uint32_t>(length));
+    kept += block.substr(0, length);
+  }
+  reply->set_data(std::move(kept));
+}
+
+Status restore_zeros(Reply* reply) {
+  const auto invalid = [] { return fail(ErrorCode::corrupt, "the reply has invalid block lengths"); };
+  const auto blocks = static_cast<size_t>(reply->block_lengths_size());
+  if (blocks > transfer_bytes_max / block_bytes) return invalid();
+  std::string_view kept = reply->data();
+  std::string whole;
+  whole.reserve(blocks * block_bytes);
+  for (const uint32_t length : reply->block_lengths()) {
+    if (length > std::min(block_bytes, kept.size())) return invalid();
+    whole.append(kept.substr(0, length)).append(block_bytes - length, '\0');
+    kept.remove_prefix(length);
+  }
+  if (!kept.empty()) return invalid();
+  reply->set_data(std::move(whole));
+  reply->clear_block_lengths();
+  return {};
+}
+
 Status check_trusted(const std::string& certificate_pem, const Trust& trust) {
   RETURN_IF_ERROR(pki::check_signed_by(certificate_pem, trust.authority_pem()));
   if (is_in(pki::fingerprint(certificate_pem), trust.revoked()))

@@ -29,6 +29,7 @@ Result<pki::SslCtxPtr> make_tls_context(const pki::KeyPair& own) {
       SSL_CTX_set_num_tickets(raw, 0) != 1)
     return tls_setup_error();
   SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_read_ahead(raw, 1);                          // one system call for a record, instead of two
   SSL_CTX_set_options(raw, SSL_OP_IGNORE_UNEXPECTED_EOF);  // every message has its length
   SSL_CTX_set_verify(raw, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   SSL_CTX_set_cert_verify_callback(

@@ -9,7 +9,6 @@
 namespace holdfast::witness {
 namespace {
 
-constexpr uint64_t block_bytes = 4096;
 constexpr off_t file_bytes = data_bytes + block_bytes;
 
 tl::unexpected<Error> conflict() {
@@ -122,6 +121,7 @@ Status DataFile::run(uint64_t session, const Request& request, Reply* reply) {
   switch (request.kind()) {
     case Request::OPEN:
       reply->set_size_bytes(data_bytes);
+      reply->set_has_sparse_reads(true);
       return {};
     case Request::REGISTER:
       if (request.key() != keys_[session]) return conflict();
@@ -140,9 +140,12 @@ Status DataFile::run(uint64_t session, const Request& request, Reply* reply) {
         if (key != 0 && other != holder_session_) reply->add_keys(key);
       return {};
     case Request::READ:
+    case Request::READ_SPARSE:
       RETURN_IF_ERROR(check_range(request.offset_bytes(), request.size_bytes()));
       reply->mutable_data()->resize(request.size_bytes());
-      return read(request.offset_bytes(), reply->mutable_data());
+      RETURN_IF_ERROR(read(request.offset_bytes(), reply->mutable_data()));
+      if (request.kind() == Request::READ_SPARSE) omit_zeros(reply);
+      return {};
     case Request::WRITE:
       RETURN_IF_ERROR(check_range(request.offset_bytes(), request.data().size()));
       if (session != holder_session_) return conflict();

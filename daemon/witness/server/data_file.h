@@ -10,8 +10,6 @@
 
 namespace holdfast::witness {
 
-inline constexpr uint64_t data_bytes = 128 << 20;
-
 // Not thread-safe. Commands run one at a time, so no write is in flight during a preempt.
 class DataFile {
  public:

@@ -143,6 +143,38 @@ TEST_F(WitnessTest, NoWriteReachesTheStoredKey) {
     EXPECT_EQ(write(session, 'x', offset), invalid_argument);
 }
 
+TEST_F(WitnessTest, ASparseReadOmitsTheZerosAtTheEndOfEachBlock) {
+  Session session = holder();
+  Request request = request_of(Request::WRITE);
+  request.set_offset_bytes(block_bytes);
+  request.set_data(std::string("\0b\0c", 4).append(block_bytes - 4, '\0'));
+  ASSERT_EQ(send(session, request), ok);
+  request = request_of(Request::READ);
+  request.set_size_bytes(3 * block_bytes);
+  ASSERT_EQ(send(session, request), ok);
+  const std::string whole = reply_.data();
+  ASSERT_EQ(whole.size(), 3 * block_bytes);
+  request.set_kind(Request::READ_SPARSE);
+  ASSERT_EQ(send(session, request), ok);
+  EXPECT_EQ(reply_.data().size(), block_bytes + 4);
+  ASSERT_TRUE(restore_zeros(&reply_));
+  EXPECT_EQ(reply_.data(), whole);
+}
+
+TEST(WitnessReply, BlockLengthsMustMatchTheData) {
+  const auto restores = [](size_t bytes, const std::vector<uint32_t>& lengths) {
+    Reply reply;
+    reply.set_data(std::string(bytes, 'a'));
+    reply.mutable_block_lengths()->Assign(lengths.begin(), lengths.end());
+    return restore_zeros(&reply).has_value();
+  };
+  EXPECT_TRUE(restores(3, {1, 0, 2}));
+  EXPECT_FALSE(restores(3, {1, 1}));
+  EXPECT_FALSE(restores(3, {2, 2}));
+  EXPECT_FALSE(restores(block_bytes + 1, {block_bytes + 1}));
+  EXPECT_FALSE(restores(0, std::vector<uint32_t>(transfer_bytes_max / block_bytes + 1)));
+}
+
 TEST_F(WitnessTest, ARemovedOrTruncatedFileIsBlank) {
   for (const bool remove : {true, false}) {
     Session session = holder();
