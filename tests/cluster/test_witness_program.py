@@ -84,6 +84,24 @@ def test_a_failed_create_can_be_repeated_and_destroy_deletes_the_witness():
         assert node.sh(f"ls {node.witness.directory}").split() == ["witness.key", "witness.sock"]
 
 
+@pytest.mark.parametrize("compression", [False, True])
+def test_a_new_file_on_btrfs_has_no_copy_on_write(compression):
+    with WitnessCluster(1, start=False) as c:
+        [node] = c.nodes
+        image, directory = c.folder / "btrfs", str(node.witness.directory)
+        run("truncate", "--size=400M", str(image))
+        run("mkfs.btrfs", "-q", str(image))
+        node.witness.directory.mkdir()
+        node.start_journal()  # gives the node its own mounts
+        if (mounted := node.exec("mount", "-o", "loop", str(image), directory, check=False)).returncode != 0:
+            pytest.skip(f"Cannot mount Btrfs: {mounted.stderr}")
+        if compression:
+            node.exec("chattr", "+c", directory)
+        node.witness.start()
+        assert create(node, "node:n1").returncode == 0
+        assert "No_COW" in node.sh(f"lsattr -l {directory}/*/data")
+
+
 def test_a_witness_without_root_keeps_clusters_apart():
     with WitnessCluster(2, start=False) as c:
         (first, second), witness = c.nodes, c.add_outside()

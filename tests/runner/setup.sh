@@ -11,7 +11,7 @@ PACKAGES_LAB=(qemu-system-x86 qemu-block-extra qemu-utils libfaketime mmdebstrap
 PACKAGES_UNIT=(dbus dbus-user-session iproute2 nftables iputils-ping iputils-arping tgt sg3-utils e2fsprogs xfsprogs fdisk procps openssl
   bind9 bind9-dnsutils curl zstd acl)
 PACKAGES_END_TO_END=(python3-pytest python3-pytest-xdist polkitd stress-ng time krb5-kdc krb5-admin-server snmp python3-aiosmtpd tmux ansible-core
-  cockpit-ws cockpit-bridge cockpit-system chromium dpkg-dev file dkms pahole sparse)
+  cockpit-ws cockpit-bridge cockpit-system chromium dpkg-dev file dkms pahole sparse btrfs-progs)
 PACKAGES_LINT=(python3 python3-pytest git flake8 shellcheck clang clang-format clang-tidy libclang-dev llvm-dev)
 # Node.js from another source includes npm, and conflicts with Debian's npm package.
 command -v npm >/dev/null || PACKAGES_LINT+=(npm)

@@ -1,6 +1,8 @@
 #include "witness/server/data_file.h"
 
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 
 #include "base/bytes.h"
@@ -23,11 +25,24 @@ Status check_range(uint64_t offset, uint64_t size) {
               fmt::format("the range of {} bytes at offset {} is invalid", size, offset));
 }
 
+// With copy-on-write, each sync also rewrites metadata, and needs free space. The flag has an effect only on
+// an empty file. Most file systems refuse it, and the witness also works without it.
+void try_to_disable_copy_on_write(int file) {
+  int flags = 0;
+  if (ioctl(file, FS_IOC_GETFLAGS, &flags) != 0) return;
+  // Btrfs refuses the flag while the file has a compression flag, which it can inherit from its directory.
+  flags &= ~(FS_COMPR_FL | FS_NOCOMP_FL);
+  if (ioctl(file, FS_IOC_SETFLAGS, &flags) != 0) return;
+  flags |= FS_NOCOW_FL;
+  ioctl(file, FS_IOC_SETFLAGS, &flags);
+}
+
 // All space is allocated now, so that a disk that fills up later fails no write.
 Status create_blank(const std::string& path) {
   const std::string temporary = path + ".new";
   const Descriptor file(::open(temporary.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   if (file.get() < 0) return file_error("create", temporary);
+  try_to_disable_copy_on_write(file.get());
   if (const int error = posix_fallocate(file.get(), 0, file_bytes); error != 0) {
     RETURN_IF_ERROR(remove_file(temporary));
     return fail(error == ENOSPC ? ErrorCode::full : ErrorCode::io,
