@@ -34,6 +34,7 @@ void Majority::resign(NodeSet configured, std::function<void()> done, Instant no
 void Majority::on_regroup() {
   is_in_regroup_ = true;
   if (!is_owner()) next_tick_ = {};
+  for (Witness& witness : pool_.slots()) witness.pause = arbitration_pause_quick;  // a takeover may follow
 }
 
 void Majority::start_over() {
@@ -138,9 +139,12 @@ Progress Majority::goal_of(const Witness& witness) const {
 Instant Majority::next_job_at(const Witness& witness) const {
   if (witness.is_busy || witness.device.empty()) return Instant::infinite();
   if (witness.progress == Progress::none && !witness.failed_at.is_never()) {
-    const Duration pause_max = arbitration_  ? regroup_tick * (witness.queue.open ? 2 : 10)
-                               : has_votes() ? Witness::pause_max
-                                             : disk_heartbeat_interval;
+    // A new session costs both sides a handshake, so only a node that needs this witness retries quickly.
+    const bool is_spare = is_owner() ? has_votes() : pool_.reaches_majority();
+    const Duration pause_max = arbitration_         ? regroup_tick * (witness.queue.open ? 2 : 10)
+                               : is_spare           ? Witness::pause_max
+                               : witness.queue.open ? disk_heartbeat_interval
+                                                    : watch_interval;
     return witness.failed_at + std::min(witness.pause, pause_max);
   }
   const bool is_periodic = witness.progress == Progress::read || witness.progress == Progress::voted;
