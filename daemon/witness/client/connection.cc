@@ -1,11 +1,5 @@
 #include "witness/client/connection.h"
 
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <poll.h>
-#include <sys/socket.h>
-
 #include "base/text/utf8.h"
 #include "base/time/clock.h"
 #include "base/witness_name.h"
@@ -14,44 +8,7 @@
 namespace holdfast::witness {
 namespace {
 
-// A connection gives up a silent network after this time, if the witness has another network. A slow witness
-// is not affected, because its kernel still acknowledges.
-constexpr unsigned silent_network_ms = 500;
 constexpr size_t error_bytes_max = 500;
-
-tl::unexpected<Error> connect_error(const Endpoint& to, int error) {
-  return fail(ErrorCode::unreachable, fmt::format("Cannot connect to {}", host_port(to.address, to.port)),
-              error, "Check the firewall, and run on that machine: systemctl status holdfast-witness");
-}
-
-Result<Descriptor> start_connect(const Endpoint& to, bool has_alternative) {
-  const addrinfo hints{.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
-  addrinfo* found = nullptr;
-  if (getaddrinfo(to.address.c_str(), std::to_string(to.port).c_str(), &hints, &found) != 0)
-    return connect_error(to, EINVAL);
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, freeaddrinfo);
-  Descriptor out(socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  if (out.get() < 0 ||
-      (has_alternative && setsockopt(out.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &silent_network_ms,
-                                     sizeof silent_network_ms) != 0) ||
-      (connect(out.get(), found->ai_addr, found->ai_addrlen) != 0 && errno != EINPROGRESS))
-    return connect_error(to, errno);
-  return out;
-}
-
-// Returns the index of a socket whose connect has succeeded or failed. Skips closed sockets.
-std::optional<size_t> next_finished(const std::vector<Descriptor>& sockets, Instant deadline) {
-  std::vector<pollfd> entries;
-  entries.reserve(sockets.size());
-  for (const auto& socket : sockets) entries.push_back({socket.get(), POLLOUT, 0});
-  if (std::ranges::all_of(entries, [](const pollfd& entry) { return entry.fd < 0; })) return std::nullopt;
-  for (int64_t left_ms = 0; (left_ms = (deadline - uptime_now()).ms()) > 0;) {
-    if (poll(entries.data(), entries.size(), static_cast<int>(left_ms)) < 0 && errno != EINTR) break;
-    for (size_t i = 0; i < entries.size(); ++i)
-      if (entries[i].revents != 0) return i;
-  }
-  return std::nullopt;
-}
 
 Request introduction(Request::Kind kind, const NodeConfig& config, const pki::Credentials& credentials) {
   Request request = request_of(kind);
@@ -65,57 +22,56 @@ Request introduction(Request::Kind kind, const NodeConfig& config, const pki::Cr
 }  // namespace
 
 Result<Reply> Connection::call(const Request& request, Instant deadline) {
-  RETURN_IF_ERROR(stream_->send(request.SerializeAsString(), deadline));
-  HOLDFAST_TRY(const auto bytes, stream_->receive(message_bytes_max, deadline));
+  const auto bytes = stream_->send(request.SerializeAsString(), deadline).and_then([&] {
+    return stream_->receive(message_bytes_max, deadline);
+  });
+  if (!bytes && on_failure_) on_failure_();
+  if (!bytes) return fail(bytes.error());
   Reply reply;
-  if (!reply.ParseFromString(bytes)) return fail(ErrorCode::corrupt, "the reply cannot be decoded");
+  if (!reply.ParseFromString(*bytes)) return fail(ErrorCode::corrupt, "the reply cannot be decoded");
   if (reply.error() == 0) return reply;
   const auto shown = [](const std::string& text) { return in_one_line(text, error_bytes_max); };
   return fail(error_code_from(reply.error()), shown(reply.message()), 0, shown(reply.hint()));
 }
 
-// Connects to all endpoints at once, so that a dead network costs no time.
-Result<Connection> Connection::dial(const std::vector<Endpoint>& endpoints, const pki::KeyPair& own,
+Result<Connection> Connection::dial(const std::vector<Endpoint>& endpoints,
+                                    const std::shared_ptr<FailedAddresses>& failed, const pki::KeyPair& own,
                                     Instant deadline, const Authenticate& authenticate) {
   if (endpoints.empty()) return fail(ErrorCode::unreachable, "the node has no known address");
-  Status result = connect_error(endpoints.front(), ETIMEDOUT);
-  std::vector<Descriptor> sockets;
-  for (const auto& endpoint : endpoints) {
-    auto started = start_connect(endpoint, endpoints.size() > 1);
-    if (!started) result = fail(started.error());
-    sockets.push_back(started ? std::move(*started) : Descriptor());
-  }
-  while (const auto index = next_finished(sockets, deadline)) {
+  Dialer dialer(endpoints, *failed);
+  HOLDFAST_TRY(auto connected, dialer.next(deadline));
+  HOLDFAST_TRY(const auto tls, make_tls_context(own));
+  while (true) {
     Connection connection;
-    connection.stream_ = std::make_shared<Stream>(std::move(sockets[*index]));
-    int error = 0;
-    socklen_t size = sizeof error;
-    if (getsockopt(connection.stream_->descriptor(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
-    if (error != 0) {
-      result = connect_error(endpoints[*index], error);
-      continue;
-    }
-    HOLDFAST_TRY(const auto tls, make_tls_context(own));
-    result = connection.stream_->start_tls(tls.get(), Stream::Role::client, deadline)
-                 .and_then([&](const std::string& certificate) {
-                   connection.fingerprint_ = pki::fingerprint(certificate);
-                   return authenticate(connection);
-                 });
-    if (result) return connection;
+    connection.stream_ = std::make_shared<Stream>(std::move(connected.socket));
+    connection.on_failure_ = [failed, address = connected.address] { failed->add(address); };
+    const Instant login_by =
+        dialer.has_more() ? std::min(deadline, uptime_now() + slow_login_timeout) : deadline;
+    const Status done = connection.stream_->start_tls(tls.get(), Stream::Role::client, login_by)
+                            .and_then([&](const std::string& certificate) {
+                              connection.fingerprint_ = pki::fingerprint(certificate);
+                              return authenticate(connection, login_by);
+                            });
+    if (done) return connection;
+    connection.on_failure_();
+    auto other = dialer.next(deadline);
+    if (!other) return fail(done.error());
+    connected = std::move(*other);
   }
-  return fail(result.error());
 }
 
 Result<Connection> Connection::open_outside(const std::string& device, const pki::KeyPair& own,
                                             const Request& first, Instant deadline) {
   HOLDFAST_TRY(const auto name, OutsideName::parse(device));
-  return dial({name.endpoint}, own, deadline, [&](Connection& connection) -> Status {
-    if (pin_of(connection.fingerprint_) != name.pin)
-      return fail(ErrorCode::permission, "the machine at this address has another key", 0,
-                  "If the witness was reinstalled, get its new name with: holdfast witness join TOKEN");
-    RETURN_IF_ERROR(connection.call(first, deadline));
-    return {};
-  });
+  return dial({name.endpoint}, std::make_shared<FailedAddresses>(), own, deadline,
+              [&](Connection& connection, Instant login_by) -> Status {
+                if (pin_of(connection.fingerprint_) != name.pin)
+                  return fail(
+                      ErrorCode::permission, "the machine at this address has another key", 0,
+                      "If the witness was reinstalled, get its new name with: holdfast witness join TOKEN");
+                RETURN_IF_ERROR(connection.call(first, login_by));
+                return {};
+              });
 }
 
 Result<Connection> Connection::open_local(const std::string& directory, Instant deadline) {
@@ -151,18 +107,20 @@ Result<Connection> Connection::open(const NodeConfig& config, const Peers& peers
   std::vector<Endpoint> endpoints;
   for (const auto& address : peer.addresses)
     if (!address.empty()) endpoints.push_back({address, witness_port});
-  return dial(endpoints, credentials.own, deadline, [&](Connection& connection) -> Status {
-    HOLDFAST_TRY(const auto hello, connection.call(request_of(Request::HELLO), deadline));
-    HOLDFAST_TRY(const auto host,
-                 endorser_of(hello.endorsement(), connection.fingerprint_, credentials.authority_pem));
-    // A replacement has the same name and a higher id, which this node may not know yet.
-    if (host.node_name != peer.name || host.node < peer.node || peers.is_revoked(host.fingerprint))
-      return fail(ErrorCode::permission,
-                  fmt::format("the witness at this address belongs to node '{}' with id {}", host.node_name,
-                              host.node.value));
-    connection.endorser_ = host.fingerprint;
-    return {};
-  });
+  return dial(
+      endpoints, peers.failed_addresses(), credentials.own, deadline,
+      [&](Connection& connection, Instant login_by) -> Status {
+        HOLDFAST_TRY(const auto hello, connection.call(request_of(Request::HELLO), login_by));
+        HOLDFAST_TRY(const auto host,
+                     endorser_of(hello.endorsement(), connection.fingerprint_, credentials.authority_pem));
+        // A replacement has the same name and a higher id, which this node may not know yet.
+        if (host.node_name != peer.name || host.node < peer.node || peers.is_revoked(host.fingerprint))
+          return fail(ErrorCode::permission,
+                      fmt::format("the witness at this address belongs to node '{}' with id {}",
+                                  host.node_name, host.node.value));
+        connection.endorser_ = host.fingerprint;
+        return {};
+      });
 }
 
 Status Connection::join(const NodeConfig& config, const Token& token, Instant deadline) {

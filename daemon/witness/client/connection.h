@@ -12,6 +12,9 @@ namespace holdfast::witness {
 
 class Stream;
 
+// The time that a busy witness gets for a login over one network.
+inline constexpr Duration slow_login_timeout = Duration::seconds(4);
+
 // Not thread-safe.
 class Connection {
  public:
@@ -31,13 +34,15 @@ class Connection {
   const std::string& endorser() const { return endorser_; }
 
  private:
-  using Authenticate = std::function<Status(Connection&)>;
-  static Result<Connection> dial(const std::vector<Endpoint>& endpoints, const pki::KeyPair& own,
+  using Authenticate = std::function<Status(Connection&, Instant deadline)>;
+  static Result<Connection> dial(const std::vector<Endpoint>& endpoints,
+                                 const std::shared_ptr<FailedAddresses>& failed, const pki::KeyPair& own,
                                  Instant deadline, const Authenticate& authenticate);
   static Result<Connection> open_outside(const std::string& device, const pki::KeyPair& own,
                                          const Request& first, Instant deadline);
 
   std::shared_ptr<Stream> stream_;
+  std::function<void()> on_failure_;  // makes the next session prefer another network; may be empty
   std::string fingerprint_, endorser_;
 };
 

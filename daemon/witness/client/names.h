@@ -1,19 +1,16 @@
 // The names and tokens of outside witnesses, and the addresses of witnesses on nodes.
 #pragma once
 
+#include <memory>
 #include <mutex>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "config/node_config.h"
+#include "witness/client/dialer.h"
 
 namespace holdfast::witness {
-
-struct Endpoint {
-  std::string address;  // numeric
-  uint16_t port = 0;
-};
 
 // "witness://ADDRESS:PORT/PIN"
 struct OutsideName {
@@ -44,8 +41,10 @@ class Peers {
   void set(std::vector<NodeConfig::Peer> peers, std::set<std::string> revoked);
   Result<NodeConfig::Peer> find(std::string_view name) const;
   bool is_revoked(const std::string& fingerprint) const;
+  const std::shared_ptr<FailedAddresses>& failed_addresses() const { return failed_addresses_; }
 
  private:
+  const std::shared_ptr<FailedAddresses> failed_addresses_ = std::make_shared<FailedAddresses>();
   mutable std::mutex mutex_;
   std::vector<NodeConfig::Peer> peers_;
   std::set<std::string> revoked_;

@@ -9,9 +9,6 @@ namespace {
 
 using scsi::ReservationType;
 
-// A repeat with the same timeout would only add more handshakes to a busy witness.
-constexpr Duration slow_open_timeout = Duration::seconds(4);
-
 class WitnessLun final : public scsi::Lun {
  public:
   WitnessLun(NodeConfig config, std::shared_ptr<const Peers> peers)
@@ -19,11 +16,13 @@ class WitnessLun final : public scsi::Lun {
 
   Status open(Duration limit) override {
     close();
-    const Instant deadline = uptime_now() + (is_slow_ ? std::max(limit, slow_open_timeout) : limit);
+    // A repeat with the same timeout would only add more handshakes to a busy witness.
+    const Instant begun = uptime_now(),
+                  deadline = begun + (is_slow_ ? std::max(limit, slow_login_timeout) : limit);
     auto connection = Connection::open(config_, *peers_, config_.quorum.device, deadline);
     const auto reply =
         connection.and_then([&](Connection& c) { return c.call(request_of(Request::OPEN), deadline); });
-    if (!reply) is_slow_ = reply.error().code == ErrorCode::timeout;
+    is_slow_ = reply ? uptime_now() - begun > limit / 2 : reply.error().code == ErrorCode::timeout;
     if (!reply)
       return failure(reply.error().code == ErrorCode::not_found && reply.error().os_errno == 0
                          ? ErrorCode::not_found
@@ -152,7 +151,7 @@ class WitnessLun final : public scsi::Lun {
   uint64_t size_bytes_ = 0;
   bool has_sparse_reads_ = false;
   ReservationKey holder_;
-  bool is_slow_ = false;  // The last failed open had connected, and then timed out.
+  bool is_slow_ = false;  // The last open was slow, or had connected and then timed out.
 };
 
 }  // namespace

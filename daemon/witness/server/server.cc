@@ -166,6 +166,8 @@ class Server : public std::enable_shared_from_this<Server> {
   Status serve(Stream& stream, Session& session) {
     const Instant authenticate_by = uptime_now() + client_timeout;
     if (!session.is_local) {
+      // A busy witness must not spend its time on the handshakes of clients that have given up.
+      if (wait_ready(stream.descriptor(), POLLRDHUP, {})) return {};
       HOLDFAST_TRY(session.certificate_pem,
                    stream.start_tls(tls_.get(), Stream::Role::server, authenticate_by));
     }
