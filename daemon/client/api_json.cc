@@ -190,6 +190,7 @@ Json to_json(const api::QuorumStatus& q, const api::Status& status) {
           {"epoch", q.epoch()},
           {"log_used_bytes", q.log_used_bytes()},
           {"log_size_bytes", q.log_size_bytes()},
+          {"file_space_bytes", q.file_space_bytes()},
           {"last_sequence", q.last_sequence()},
           {"beacon_age_ms", q.beacon_age_ms()},
           {"last_arbitration_us", q.last_arbitration_us()},

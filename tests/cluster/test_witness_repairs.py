@@ -3,7 +3,7 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from hfcluster import ip_in, wait_for
+from hfcluster import ip_in, run, wait_for
 from nvme_nodes import DATA, NvmeCluster
 from test_witnesses import THREE_NODES, local, shut_down, warning
 from witnesses import Witness, WitnessCluster, set_witnesses, wait_until_current
@@ -206,3 +206,20 @@ def test_a_rebuild_refuses_a_node_name_in_the_wrong_case():
     with WitnessCluster(1) as c:
         c.nodes[0].stop()
         assert "'N1' does not exist" in local(c.nodes[0], "quorum", "rebuild", "--device", "node:N1", check=False).stderr
+
+
+def test_the_space_for_files_is_shown_and_a_change_warns_before_it_shrinks():
+    with WitnessCluster(2, quorum="lun", start=False) as c:
+        run("truncate", "--size=512M", str(c.target.image))
+        c.target.restart()
+        c.form()
+        n1 = c.nodes[0]
+        local = ("--config", str(n1.config))
+        assert "437 MiB for checkpointed files" in n1.cli("quorum", "status").stdout
+        smaller = c.target.add_lun(2, 256)
+        assert "shrinks from 437 MiB to 181 MiB" in n1.cli(*local, "quorum", "replace", smaller, "--yes").stderr
+        devices = ("node:n1", "node:n2", smaller)
+        assert "shrinks from 181 MiB to 53 MiB" in n1.cli(*local, "quorum", "set", *devices, "--yes").stderr
+        for node in c.nodes:
+            wait_for(f"{node.name} shows the space", lambda: node.status()["quorum"]["file_space_bytes"] >> 20 == 53)
+        assert "shrinks" not in n1.cli(*local, "quorum", "set", *devices, "--yes").stderr

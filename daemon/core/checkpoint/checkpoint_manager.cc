@@ -194,7 +194,7 @@ void CheckpointManager::follow_capture(const std::string& resource, Local& local
   // Only the locker knows the current size of the LUN.
   const bool refused = local.unstored && host_.is_locker() && !can_fit(*local.unstored);
   if (refused || (local.unstored && now >= local.overdue_at))
-    local.store_problem = can_fit(*local.unstored) ? "the quorum LUN is full or does not respond" : no_room;
+    local.store_problem = can_fit(*local.unstored) ? "the quorum is full or does not respond" : no_room;
   const bool settled = !local.capturing && (!local.unstored || refused);
   if (local.stopping && (settled || now >= local.time_limit)) {
     if (local.capturing) local.capture_problem = "the last capture did not finish within 20 s";
@@ -293,8 +293,8 @@ void CheckpointManager::give(wire::CheckpointPut put, Instant now, std::function
                                  shell_word(put.resource()))));
   if (!can_fit(put))
     return done(fail(ErrorCode::full,
-                     fmt::format("Cannot store the files of {}: the quorum LUN has no room", name), 0,
-                     "Enlarge the quorum LUN, or checkpoint fewer files"));
+                     fmt::format("Cannot store the files of {}: the quorum has no room", name), 0,
+                     "Checkpoint fewer files. Show the space with: holdfast quorum status"));
   put.set_token(++next_token_);
   given_.push_back({std::move(put), now + time_limit, {}, std::move(done)});
   follow_gifts(now);

@@ -85,7 +85,7 @@ class CheckpointManager {
   Instant next_deadline() const { return wake_at_; }
 
  private:
-  static constexpr char no_room[] = "the quorum LUN has no room for the files";
+  static constexpr char no_room[] = "the quorum has no room for the files";
   static constexpr uint64_t chunk_bytes = 256 * 1024;  // Log writes and disk heartbeats run between chunks.
   enum class Files : uint8_t { unknown, reading, restoring, right };
   struct Local {

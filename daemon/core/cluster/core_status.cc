@@ -183,6 +183,9 @@ void Core::fill_runtime(api::Status* s) const {
     q->set_state(quorum_.reaches() ? "observed" : "unreachable");
     if (!quorum_.reaches()) q->set_reason(quorum_.mismatch().empty() ? lane_.last_error : quorum_.mismatch());
   }
+  const Extent files = file_region();
+  q->set_file_offset_bytes(files.offset_bytes);
+  q->set_file_space_bytes(files.size_bytes);
   if (quorum_.has_witnesses()) fill_witnesses(q);
   size_t broken = 0;
   for (const auto& path : quorum_paths_) {

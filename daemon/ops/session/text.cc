@@ -190,6 +190,8 @@ void print_quorum(std::ostream& out, const api::Status& s) {
           ? ""
           : fmt::format("{} of {} used, ", bytes(q.log_used_bytes()), bytes(q.log_size_bytes()));
   field(out, "Log", fmt::format("{}last update {}", usage, q.last_sequence()));
+  if (q.file_space_bytes() != 0)
+    field(out, "File space", format_size(q.file_space_bytes()) + " for checkpointed files");
   field(out, "Last write", fmt::format("{} ms ago", q.beacon_age_ms()));
   if (q.last_arbitration_us())
     field(out, "Arbitration", fmt::format("{} us (most recent)", q.last_arbitration_us()));

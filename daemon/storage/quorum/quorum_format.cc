@@ -162,9 +162,12 @@ Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
 disk::Superblock new_superblock(const scsi::Lun& lun) {
   disk::Superblock out;
   out.set_log_start_bytes(core::log_offset_bytes);
-  // All witnesses share one layout, and the smallest LUN must be able to join a file witness.
-  out.set_log_size_bytes(witness::is_witness_lun(lun) ? core::log_bytes_min
-                                                      : core::log_ring_bytes(lun.size_bytes()));
+  // All witnesses share one layout, and the smallest LUN must be able to join a file witness. A larger
+  // log would take the space of a file witness for checkpointed files.
+  out.set_log_size_bytes(
+      witness::is_witness_lun(lun)
+          ? core::log_bytes_min
+          : core::log_ring_bytes(std::min(lun.size_bytes(), witness::file_witness_bytes())));
   out.set_checkpoint_offset_bytes(core::checkpoint_offset_bytes);
   out.set_checkpoint_size_bytes(core::checkpoint_slot_bytes);
   out.set_format_version(core::lun_format_version);

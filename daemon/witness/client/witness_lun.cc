@@ -163,6 +163,10 @@ Result<std::unique_ptr<scsi::Lun>> make_witness_lun(const NodeConfig& config,
   return std::make_unique<WitnessLun>(config, std::move(peers));
 }
 
+uint64_t file_witness_bytes() {
+  return data_bytes;
+}
+
 bool is_witness_lun(const scsi::Lun& lun) {
   return last_holder(lun).has_value();
 }

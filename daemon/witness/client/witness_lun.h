@@ -14,6 +14,9 @@ namespace holdfast::witness {
 Result<std::unique_ptr<scsi::Lun>> make_witness_lun(const NodeConfig& config,
                                                     std::shared_ptr<const Peers> peers);
 
+// Returns the size of every file witness.
+uint64_t file_witness_bytes();
+
 bool is_witness_lun(const scsi::Lun& lun);
 // Returns the key that had the reservation when the last successful command finished. Returns nothing for
 // other LUNs.

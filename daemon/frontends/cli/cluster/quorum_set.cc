@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "base/disk_identity.h"
+#include "base/text/size.h"
 #include "base/text/wwn.h"
 #include "base/witness_name.h"
 #include "check/cluster/disk_argument.h"
@@ -13,7 +14,9 @@
 #include "ops/session/redact.h"
 #include "ops/session/service.h"
 #include "storage/quorum/nvme_quorum.h"
+#include "storage/quorum/witness_survey.h"
 #include "witness/client/names.h"
+#include "witness/client/witness_lun.h"
 
 namespace holdfast::cli {
 namespace {
@@ -33,6 +36,27 @@ Status test_new_device(const Context& c, const std::string& device) {
   if (auto checked = check_new_nvme_quorum(device, cluster_tag(config->cluster_id)); !checked)
     return fail(fmt::format("Cannot move the quorum to {}", device), checked.error());
   return {};
+}
+
+// Returns nothing if this process cannot open the LUN. holdfastd then reports any fault of the device.
+std::optional<uint64_t> size_of_device(const Context& c, const std::string& device) {
+  if (is_file_witness(device)) return witness::file_witness_bytes();
+  auto config = load_node_config(c.config_path);
+  if (!config) return std::nullopt;
+  config->quorum = quorum_on(*config, device);
+  const auto lun = open_beside_service(*config);
+  return lun ? std::optional((*lun)->size_bytes()) : std::nullopt;
+}
+
+// The smallest witness limits the space for checkpointed files.
+void warn_of_less_space(Context& c, const api::QuorumStatus& quorum, const std::vector<std::string>& added) {
+  const uint64_t start = quorum.file_offset_bytes(), present = quorum.file_space_bytes();
+  if (present == 0) return;
+  uint64_t end = start + present;
+  for (const auto& device : added) end = std::min(end, size_of_device(c, device).value_or(end));
+  if (end > start && format_size(end - start) != format_size(present))
+    print_warning(c, fmt::format("The space for checkpointed files shrinks from {} to {}",
+                                 format_size(present), format_size(end - start)));
 }
 
 struct SetPreview {
@@ -103,6 +127,7 @@ int change_witnesses(Context& c, const std::vector<std::string>& typed, const st
 
   const SetPreview preview = preview_set(*status, devices);
   if (!c.json) c.out << preview.text << std::flush;
+  warn_of_less_space(c, status->quorum(), preview.formatted);
   warn_of_absent_disks(c, {command});
   if (const int no = confirm(c, preview.formatted.empty() ? "This sets the witnesses of the quorum"
                                                           : fmt::format("This overwrites {} with the quorum",
@@ -136,6 +161,10 @@ int quorum_replace(Context& c, const ChangeOptions& given) {
   api::Command command;
   command.set_verb(api::Command::QUORUM_REPLACE);
   command.set_target(device);
+  // run_command() reports a holdfastd that does not answer.
+  if (auto client = connect(c))
+    if (const auto status = client->overview(service_timeout))
+      warn_of_less_space(c, status->quorum(), {device});
   warn_of_absent_disks(c, {command});
   if (const int no =
           confirm_on_terminal(c, fmt::format("This overwrites the LUN {} with the quorum", redact(device))))
