@@ -223,3 +223,16 @@ def test_the_space_for_files_is_shown_and_a_change_warns_before_it_shrinks():
         for node in c.nodes:
             wait_for(f"{node.name} shows the space", lambda: node.status()["quorum"]["file_space_bytes"] >> 20 == 53)
         assert "shrinks" not in n1.cli(*local, "quorum", "set", *devices, "--yes").stderr
+
+
+def test_a_deleted_lun_is_missing_and_counts_again_when_it_returns():
+    with WitnessCluster(2, quorum="lun") as c:
+        n1 = c.nodes[0]
+        devices = ("node:n1", "node:n2", c.target.url)
+        set_witnesses(n1, *devices)
+        c.target.remove_lun(1)
+        for node in c.nodes:
+            wait_for("the LUN is missing", lambda: f"LUN of witness {c.target.url} is missing" in node.cli("status", check=False).stdout)
+            wait_for("its path has failed", lambda: all(path["error"] for path in node.status()["quorum"]["paths"]))
+        c.target.restart()
+        wait_until_current(n1, *devices)

@@ -87,6 +87,7 @@ void Core::fill_witnesses(api::QuorumStatus* status) const {
     auto& shown = *status->add_witnesses();
     shown.set_device(witness.device());
     shown.set_reason(pool.problem_of(witness));
+    shown.set_is_missing(pool.is_missing(witness));
     if (const Witness* found = pool.find(witness.id()))
       for (const auto& name : found->queue.storage_system) shown.add_storage_system(name);
     for (const NodeId id : takes_part() ? members() : NodeSet::of(config_.self))

@@ -43,6 +43,7 @@ void LunQueue::on_result(LunResult result, Instant now) {
   awaited_ = nullptr;
   if (await->op.kind == LunOp::Kind::open) {
     open = result.ok();
+    is_missing = result.code == ErrorCode::not_found;
     if (open) {
       ++session;
       lun_bytes = result.lun_bytes;

@@ -52,6 +52,7 @@ class LunQueue {
 
   // Session state that jobs share. `session` counts successful opens.
   bool open = false;
+  bool is_missing = false;  // the last open found no such device
   uint64_t session = 0;
   uint64_t lun_bytes = 0;
   std::vector<std::string> storage_system;

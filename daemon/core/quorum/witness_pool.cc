@@ -242,6 +242,11 @@ bool WitnessPool::is_lost(const disk::Witness& member) const {
          (slot != nullptr && slot->answers && find(member.id()) == nullptr);
 }
 
+bool WitnessPool::is_missing(const disk::Witness& member) const {
+  const Witness* slot = slot_of(member);
+  return slot != nullptr && slot->queue.is_missing;
+}
+
 std::string WitnessPool::problem_of(const disk::Witness& member) const {
   if (member.lost() || has_gone_back(member.id())) return "the witness has returned with older data";
   const Witness* slot = slot_of(member);

@@ -74,6 +74,7 @@ class WitnessPool {
   uint64_t smallest_bytes() const;
   bool has_gone_back(uint64_t id) const { return gone_back_.contains(id); }
   bool is_lost(const disk::Witness& member) const;
+  bool is_missing(const disk::Witness& member) const;
   // These return an empty string if there is no problem.
   std::string problem_of(const disk::Witness& member) const;
   std::string problems() const;

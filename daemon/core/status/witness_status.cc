@@ -34,7 +34,11 @@ void warn_of_witness(const api::WitnessStatus& witness, api::Status* status) {
                 fmt::format("witness {} has lost its data, and no longer counts", device),
                 fmt::format("Format it again with: {}", quorum_set_command(witness_devices_in(*status))));
   if (is_on_node && node->state() == down) return;  // The node has its own warning.
-  if (witness.state() == "unreachable")
+  if (witness.state() == "unreachable" && witness.is_missing() && !is_file_witness(device))
+    warn(
+        status, warning::witness_failed, subject, fmt::format("the LUN of witness {} is missing", device),
+        "Map the LUN to all nodes again, or run: holdfast quorum replace DEVICE --old " + shell_word(device));
+  else if (witness.state() == "unreachable")
     warn(status, warning::witness_failed, subject, fmt::format("witness {} does not answer", device),
          is_on_node ? "Run on that node: systemctl status holdfast-witness"
                     : "Repair it, or run: holdfast quorum replace DEVICE --old " + shell_word(device));

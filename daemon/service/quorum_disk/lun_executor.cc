@@ -15,6 +15,14 @@ using scsi::ReservationType;
 
 }  // namespace
 
+// The Linux target replaces a deleted LUN 0 with a disk of zeros, and keeps the session. Only a new session
+// can tell that disk from an erased LUN.
+Status LunExecutor::check_not_erased(const std::string& start) {
+  const bool has_data = start.find_first_not_of('\0') != std::string::npos;
+  if (!std::exchange(has_read_data_, has_data) || has_data) return {};
+  return fail(ErrorCode::not_found, "the device was deleted or erased");
+}
+
 LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset& keep_waiting) {
   scsi::Lun& lun = *lun_;
   LunResult r;
@@ -40,6 +48,7 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
   switch (op.kind) {
     case LunOp::Kind::open: {
       lun.close();
+      has_read_data_ = false;
       auto opened = lun.open(op.deadline);
       take(opened);
       if (!opened) break;
@@ -91,6 +100,7 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
     case LunOp::Kind::read:
       r.data.resize(op.size_bytes);
       take(lun.read(op.offset_bytes, r.data.data(), r.data.size(), op.deadline));
+      if (r.ok() && op.offset_bytes == 0) take(check_not_erased(r.data));
       break;
     case LunOp::Kind::write: {
       const uint64_t attentions = lun.unit_attention_count();
@@ -108,6 +118,8 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
       break;
     }
   }
+  // The next open reports the missing LUN, also for each of its paths.
+  if (r.code == ErrorCode::not_found && op.kind != LunOp::Kind::open) lun.close();
   // Whatever closed the session, the core must learn that it is closed.
   if (!r.ok() && op.kind != LunOp::Kind::open && op.kind != LunOp::Kind::close && !lun.is_open() &&
       !r.session_lost())

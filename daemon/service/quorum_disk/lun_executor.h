@@ -38,6 +38,7 @@ class LunExecutor {
   QuorumFence new_fence() const {
     return QuorumFence(make_fence_ ? make_fence_(device_) : nvme::HostFence());
   }
+  Status check_not_erased(const std::string& start);
   core::LunResult execute(const core::LunOp& op, const scsi::KeepWaitingForReset& keep_waiting);
 
   std::unique_ptr<scsi::Lun> lun_;  // of `device_`; empty: the one that it was made with
@@ -48,6 +49,7 @@ class LunExecutor {
   QuorumFence fence_;      // of `lun_`
   SharedHostGuard guard_;  // of `lun_`
   bool is_linux_target_ = false;
+  bool has_read_data_ = false;  // at the start of the device, in this session
   Instant read_only_until_;
 };
 

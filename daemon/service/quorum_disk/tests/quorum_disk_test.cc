@@ -194,6 +194,41 @@ TEST_F(QuorumDiskTest, ATargetThatRestartsAfterTheBeaconIsNoticed) {
   EXPECT_TRUE(r.holder_known);
 }
 
+// Behaves like LUN 0 of the Linux target.
+class DeletableLun : public QuietLun {
+ public:
+  Status open(Duration) override {
+    is_open_ = !is_deleted;
+    return is_open_ ? Status() : fail(ErrorCode::not_found, "There is no LUN");
+  }
+  void close() override { is_open_ = false; }
+  bool is_open() const override { return is_open_; }
+  Status read(uint64_t, void* buffer, size_t size, Duration) override {
+    std::fill_n(static_cast<char*>(buffer), size, is_deleted || is_erased ? '\0' : 'a');
+    return {};
+  }
+  bool is_deleted = false, is_erased = false;
+
+ private:
+  bool is_open_ = false;
+};
+
+TEST_F(QuorumDiskTest, ADeletedLunIsMissingAndAnErasedLunIsBlank) {
+  for (const bool is_deleted : {true, false}) {
+    auto owned = std::make_unique<DeletableLun>();
+    DeletableLun& lun = *owned;
+    LunExecutor executor(std::move(owned), {});
+    LunOp read = op(Kind::read);
+    read.size_bytes = block;
+    ASSERT_TRUE(executor.run(op(Kind::open)).ok());
+    ASSERT_TRUE(executor.run(read).ok());
+    (is_deleted ? lun.is_deleted : lun.is_erased) = true;
+    EXPECT_TRUE(executor.run(read).session_lost());
+    EXPECT_EQ(executor.run(op(Kind::open)).code, is_deleted ? ErrorCode::not_found : ErrorCode::ok);
+    for (int i = 0; i < 2; ++i) EXPECT_EQ(executor.run(read).ok(), !is_deleted);
+  }
+}
+
 // A LUN whose open() hangs until it is let go, as a process in the kernel's D state does.
 class HangingLun : public QuietLun {
  public:
