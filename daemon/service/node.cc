@@ -96,8 +96,9 @@ NodeRuntime::Options runtime_options(const NodeConfig& config, const gates::Gran
 }  // namespace
 
 Node::Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials& credentials,
-           std::vector<AdoptableMonitor> adopted)
-    : loop_(io),
+           std::vector<AdoptableMonitor> adopted, HeartbeatGaps& gaps)
+    : gaps_(gaps),
+      loop_(io),
       grant_(open_grant(adopted)),
       monitors_(io, supervisor.config().monitor_program, std::move(adopted)),
       runtime_(supervisor, runtime_options(supervisor.config(), grant_.get())),
@@ -138,6 +139,14 @@ api::Status Node::host_status() {
     auto* counter = status.add_counters();
     counter->set_name(name);
     counter->set_value(value);
+  }
+  if (const auto longest = gaps_.longest()) {
+    api::HeartbeatGap& gap = *status.mutable_heartbeat_gap();
+    gap.set_node_id(static_cast<uint32_t>(longest->from.value));
+    gap.set_gap_ms(longest->length.ms());
+    gap.set_observed_ms(std::min(gaps_.observed(), HeartbeatGaps::period).ms());
+    gap.set_is_full_week(gaps_.observed() >= HeartbeatGaps::period);
+    gap.set_timeout_ms(runtime_.core().membership().timing().heartbeat_timeout.ms());
   }
   const std::string& node = runtime_.config().node_name;
   for (const auto& problem : logins_.problems(uptime_now()))
@@ -245,6 +254,13 @@ void Node::before_output(const core::Event&, const core::Output& output) {
 
 void Node::after_step(const core::Event& event, const core::Output& output) {
   if (output.incarnation_ended) stall_watch_.reset();
+  if (const auto* heard = std::get_if<core::DatagramReceived>(&event)) {
+    const core::Core& core = runtime_.core();
+    gaps_.on_heartbeat(
+        heard->from, heard->incarnation,
+        core.takes_part() && core.membership().view().contains(heard->from, heard->incarnation),
+        heard->received_at);
+  }
   prober_.set_quick(runtime_.core().wants_quick_probes());
   network_.tickle_acks().after_step(runtime_.core());
   StallWatch::done(name_of_event(event));

@@ -1,6 +1,7 @@
 // Assembles one incarnation from a NodeRuntime and the components of the real machine.
 #pragma once
 #include <asio/steady_timer.hpp>
+#include "check/node/heartbeat_gaps.h"
 #include "service/api/api_service.h"
 #include "service/certificates/certificates.h"
 #include "service/host/connectivity_prober.h"
@@ -18,9 +19,9 @@ namespace holdfast {
 
 class Node final : private MachinePort, private StepObserver {
  public:
-  // `adopted` lists the monitors of the previous incarnation that still run.
+  // `adopted` lists the monitors of the previous incarnation that still run. `gaps` outlives the node.
   Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials& credentials,
-       std::vector<AdoptableMonitor> adopted);
+       std::vector<AdoptableMonitor> adopted, HeartbeatGaps& gaps);
   ~Node() override { loop_.close(); }
 
   // Fails if the quorum device, a certificate, an address or a port cannot be used.
@@ -49,6 +50,7 @@ class Node final : private MachinePort, private StepObserver {
   void after_step(const core::Event& event, const core::Output& output) override;
 
   // Each component may use those above it.
+  HeartbeatGaps& gaps_;
   LoopQueue loop_;
   const std::shared_ptr<gates::Grant> grant_;  // null without the kernel module
   MonitorProcesses monitors_;

@@ -72,7 +72,8 @@ class Service final : private Supervisor::Host {
 
   Status start_incarnation(FailedStopsByDirectory left) override {
     HOLDFAST_TRY(const auto credentials, pki::load_credentials(supervisor_.config().tls_dir));
-    node_ = std::make_unique<Node>(io_, supervisor_, credentials, std::move(adopted_->monitors));
+    node_ =
+        std::make_unique<Node>(io_, supervisor_, credentials, std::move(adopted_->monitors), heartbeat_gaps_);
     RETURN_IF_ERROR(node_->start(std::move(left)));
     node_->report_configuration_problem(networks_problem_);
     idle_reason_ = "Rejoining the cluster";
@@ -146,6 +147,7 @@ class Service final : private Supervisor::Host {
   std::string networks_problem_;  // why holdfast.toml lacks the current networks
   WorkerThread notifier_{"notify", true};
   std::shared_ptr<AdoptableMonitors> adopted_;
+  HeartbeatGaps heartbeat_gaps_;
   std::unique_ptr<Node> node_;
   uint64_t watchdog_us_ = 0;
   std::string status_, idle_reason_ = "Cleaning up after the previous run";

@@ -4,8 +4,10 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
+import time
 
 from hfcluster import BUILD, Cluster, Node, ip_in, run, wait_for
 
@@ -109,3 +111,26 @@ def test_machines_are_compared_before_they_are_a_cluster(tmp_path):
         c.nodes[1].block(c.nodes[0], nets=("b",))
         assert "n1 networks: Cannot reach port 7420 of n2 at 10.99.2.2" in said(compare("n1", "n2"))
         assert "n9 service" in said(compare("n1", "n9"))
+
+
+def test_the_check_shows_the_pause_of_a_member_but_not_the_silence_of_a_failed_node():
+    with Cluster(2) as c:
+        n1, n2 = c.nodes
+        n1.cli("cluster", "set", "HeartbeatTimeoutMs=4000")
+
+        def remarks() -> str:
+            return "\n".join(check(n1)[1]["remarks"])
+
+        def gap_ms(text: str) -> int:
+            return int(re.search(r"longest gap between heartbeats was (\d+) ms", text)[1])
+
+        n2.block(n1)
+        wait_for("a node is removed", lambda: any(node.status()["phase"] == "joining" for node in c.nodes), 30)
+        n2.unblock()
+        c.wait_members(c.nodes)
+        assert gap_ms(remarks()) < 4000
+        n2.signal_service(signal.SIGSTOP)
+        time.sleep(2.2)
+        n2.signal_service(signal.SIGCONT)
+        text = remarks()
+        assert gap_ms(text) >= 2200 and "The timeout is 4000 ms" in text and "The margin is thin" in text

@@ -35,6 +35,8 @@ CheckReport validate_nodes(const std::vector<CheckedNode>& nodes);
 void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report);
 void validate_networks(const std::vector<CheckedNode>& nodes, CheckReport* report);
 void validate_fence_devices(const std::vector<CheckedNode>& nodes, CheckReport* report);
+// Adds remarks on the longest gap between heartbeats, and on a timeout that would suit it.
+void advise_on_timeout(const std::vector<CheckedNode>& nodes, CheckReport* report);
 
 struct CheckedCluster {
   std::string name;

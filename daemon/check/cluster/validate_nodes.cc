@@ -145,6 +145,7 @@ CheckReport validate_nodes(const std::vector<CheckedNode>& nodes) {
   }
   if (const auto member = std::ranges::find_if(nodes, &CheckedNode::takes_part); member != nodes.end())
     recommend_witnesses(member->status, &out);
+  advise_on_timeout(nodes, &out);
   validate_networks(nodes, &out);
   validate_disks(nodes, &out);
   validate_fence_devices(nodes, &out);

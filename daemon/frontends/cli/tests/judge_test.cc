@@ -71,6 +71,35 @@ Nodes sound() {
   return out;
 }
 
+// The remarks for nodes whose longest gap is that of n2.
+std::string timeout_advice(uint64_t gap_ms, uint64_t timeout_ms, size_t nodes_with_a_week) {
+  Nodes nodes = sound();
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    api::HeartbeatGap& gap = *nodes[i].status.mutable_heartbeat_gap();
+    gap.set_gap_ms(i == 1 ? gap_ms : 100);
+    gap.set_timeout_ms(timeout_ms);
+    gap.set_is_full_week(i < nodes_with_a_week);
+    gap.set_observed_ms(uint64_t{gap.is_full_week() ? 168U : 5U} * 3'600'000);
+  }
+  const CheckReport report = validate_nodes(nodes);
+  EXPECT_TRUE(report.findings.empty());
+  return join(report.remarks, "\n");
+}
+
+TEST(TimeoutAdvice, ALongerTimeoutNeedsOneGapAndAShorterTimeoutAWeekOnAllNodes) {
+  using ::testing::EndsWith;
+  EXPECT_THAT(timeout_advice(120, 1000, 0), EndsWith("to n2, in the last 5 hours. The timeout is 1000 ms"));
+  EXPECT_THAT(timeout_advice(120, 1000, 2), EndsWith("in the last 7 days. The timeout is 1000 ms"));
+  EXPECT_THAT(timeout_advice(120, 1000, 3),
+              EndsWith("500 ms sooner, run: holdfast cluster set HeartbeatTimeoutMs=500"));
+  EXPECT_THAT(timeout_advice(120, 500, 3), EndsWith("The timeout is 500 ms"));
+  EXPECT_THAT(timeout_advice(500, 1000, 3), EndsWith("The timeout is 1000 ms"));
+  EXPECT_THAT(timeout_advice(510, 1000, 0), EndsWith("HeartbeatTimeoutMs=2100"));
+  EXPECT_THAT(timeout_advice(16000, 20000, 0), EndsWith("HeartbeatTimeoutMs=30000"));
+  EXPECT_THAT(timeout_advice(16000, 30000, 0), EndsWith("The timeout is 30000 ms"));
+  EXPECT_TRUE(validate_nodes(sound()).remarks.empty());  // earlier releases
+}
+
 struct Fault {
   const char* name;
   std::function<void(CheckedNode& n2)> plant;

@@ -1,0 +1,63 @@
+// Compares HeartbeatTimeoutMs with the gaps between heartbeats that the nodes have seen.
+#include <algorithm>
+
+#include "base/text/counted.h"
+#include "check/cluster/check_node.h"
+#include "model/properties/timing_settings.h"
+
+namespace holdfast::ops {
+namespace {
+
+// A timeout is too short below twice the longest gap, and a suggestion has twice that margin.
+constexpr uint64_t thin_factor = 2, suggested_factor = 4;
+
+uint64_t suggested_timeout_ms(uint64_t gap_ms) {
+  constexpr uint64_t step_ms = 100;
+  return std::clamp<uint64_t>((gap_ms * suggested_factor + step_ms - 1) / step_ms * step_ms,
+                              core::timing_least.heartbeat_timeout.ms(),
+                              core::timing_most.heartbeat_timeout.ms());
+}
+
+std::string period_text(uint64_t ms) {
+  const uint64_t minutes = ms / 60'000, hours = minutes / 60;
+  if (hours >= 48) return counted(hours / 24, "day");
+  if (hours >= 2) return counted(hours, "hour");
+  return minutes >= 2 ? counted(minutes, "minute") : counted(ms / 1000, "second");
+}
+
+std::string sender_of(const api::Status& status) {
+  for (const auto& node : status.nodes())
+    if (node.id() == status.heartbeat_gap().node_id()) return node.name();
+  return "an evicted node";
+}
+
+}  // namespace
+
+void advise_on_timeout(const std::vector<CheckedNode>& nodes, CheckReport* report) {
+  const CheckedNode* worst = nullptr;
+  bool has_full_week = true;
+  for (const CheckedNode& node : nodes) {
+    const api::HeartbeatGap& gap = node.status.heartbeat_gap();
+    has_full_week = has_full_week && node.takes_part() && gap.is_full_week();
+    if (node.takes_part() && node.status.has_heartbeat_gap() &&
+        (worst == nullptr || gap.gap_ms() > worst->status.heartbeat_gap().gap_ms()))
+      worst = &node;
+  }
+  if (worst == nullptr) return;
+  const api::HeartbeatGap& gap = worst->status.heartbeat_gap();
+  report->remarks.push_back(fmt::format(
+      "The longest gap between heartbeats was {} ms, from {} to {}, in the last {}. The timeout is {} ms",
+      gap.gap_ms(), sender_of(worst->status), worst->name, period_text(gap.observed_ms()), gap.timeout_ms()));
+  const uint64_t suggested = suggested_timeout_ms(gap.gap_ms());
+  const std::string command = fmt::format("holdfast cluster set HeartbeatTimeoutMs={}", suggested);
+  if (gap.gap_ms() * thin_factor > gap.timeout_ms() && suggested > gap.timeout_ms())
+    report->remarks.push_back(
+        "The margin is thin, so a healthy node could be removed. Find the cause of the gap, or run: " +
+        command);
+  else if (has_full_week && suggested * 4 <= gap.timeout_ms() * 3)  // a smaller gain is not worth a change
+    report->remarks.push_back(
+        fmt::format("The margin was wide for a week. To fail over {} ms sooner, run: {}",
+                    gap.timeout_ms() - suggested, command));
+}
+
+}  // namespace holdfast::ops
