@@ -29,6 +29,7 @@ struct Others {
   std::string software;
   int64_t clock_ahead_ms = 0;  // the median
   bool gate = false;
+  bool has_disks = false;
 };
 
 Others look_at_all(const std::vector<CheckedNode>& nodes) {
@@ -40,6 +41,7 @@ Others look_at_all(const std::vector<CheckedNode>& nodes) {
     releases.push_back(node.status.software());
     clocks.push_back(node.clock_ahead_ms);
     out.gate = out.gate || has_gate(node);
+    out.has_disks = out.has_disks || !node.looked_closely() || node.node_preflight.disks_size() > 0;
   }
   out.software = most_frequent(releases);
   out.clock_ahead_ms = median(std::move(clocks));
@@ -73,7 +75,7 @@ void recommend_witnesses(const api::Status& status, CheckReport* report) {
 }
 
 void validate_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
-  validate_module(node.name, has_gate(node), others.gate, report);
+  if (others.has_disks || others.gate) validate_module(node.name, has_gate(node), others.gate, report);
   if (protection_of(node).contains(core::protection::module_outdated))
     report->add(node.name, "protection",
                 "The loaded kernel module is older than 0.3.0 and lacks safety fixes",

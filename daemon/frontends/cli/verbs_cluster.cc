@@ -13,6 +13,7 @@ void add_setup_verb(CLI::App* root, Registry& r) {
                    "  holdfast setup n1 n2\n"
                    "  holdfast setup n1 n2 n3      add n3 to the cluster of n1 and n2\n"
                    "  holdfast setup n1 n2 --portal 198.51.100.10 --quorum-disk WWN --data-disk WWN --yes\n"
+                   "  holdfast setup n1 n2 --witness TOKEN      two nodes without an array\n"
                    "Setup shows its commands before it runs them. Repeat it after an interruption.",
                    o, setup::run_setup);
   r.here(v);
@@ -31,6 +32,10 @@ void add_setup_verb(CLI::App* root, Registry& r) {
       "Read the lines username=USER and password=SECRET from this file, or from standard input for -");
   v->add_option("--quorum-disk", o->quorum_disk, "Put the quorum of two nodes on this empty disk")
       ->option_text("WWN");
+  v->add_option("--witness", o->witness_token,
+                "Use an outside witness in place of a quorum disk. Give the token from 'holdfast witness "
+                "token', or - for standard input")
+      ->option_text("TOKEN");
   list("--data-disk", o->data_disks, "WWN",
        "Add this disk to multipath. The fencing test uses the first empty data disk");
   list("--set", o->properties, "NAME=VALUE", "Set a property of a new cluster before the second node joins");

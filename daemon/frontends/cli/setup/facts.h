@@ -37,6 +37,9 @@ struct Disk {
   uint32_t paths = 0;
   bool empty = false;
 };
+inline bool is_cluster_disk(const Disk& disk) {
+  return disk.use == "quorum" || disk.use == "resource";
+}
 using Disks = std::map<std::string, Disk>;  // by identity
 
 struct Cluster {

@@ -13,6 +13,7 @@ struct Step {
     reads_chap,  // Standard input has the CHAP settings.
     prints_token,
     reads_token,  // Standard input has the last token.
+    reads_witness_token,
   };
   std::string host;
   std::string purpose;  // Completes "Cannot …".
@@ -34,10 +35,16 @@ Result<Plan> plan_cluster(const Hosts& hosts, const Options& options);
 
 // Returns null unless a host is a member.
 const Cluster* running_cluster(const Hosts& hosts);
-bool needs_quorum_disk(const Hosts& hosts);
-bool needs_fencing_test(const Hosts& hosts);
+// True for a new cluster of two nodes, unless the options name its third witness.
+bool needs_third_witness(const Hosts& hosts, const Options& options);
+// False if neither the hosts nor the options show any shared storage.
+bool uses_disks(const Hosts& hosts, const Options& options);
+bool needs_fencing_test(const Hosts& hosts, const Options& options);
 // Returns the step that waits until the host is a member.
 Step membership_step(const Host& host);
+
+inline constexpr const char* witness_token_command =
+    "systemctl enable --now holdfast-witness && holdfast witness token --address ADDRESS";
 
 inline tl::unexpected<Error> refusal(std::string message, std::string hint) {
   return fail(ErrorCode::invalid_argument, std::move(message), 0, std::move(hint));

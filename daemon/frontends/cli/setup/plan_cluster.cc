@@ -4,6 +4,7 @@
 #include "frontends/cli/setup/storage.h"
 #include "model/codes/released_text.h"
 #include "model/quorum/witnesses.h"
+#include "witness/client/names.h"
 
 namespace holdfast::setup {
 namespace {
@@ -11,6 +12,10 @@ namespace {
 constexpr const char* choice_hint =
     "List the disks with 'holdfast disk list --local'. For iSCSI disks that are not attached, add --portal "
     "ADDRESS";
+
+bool is_new_pair(const Hosts& hosts) {
+  return hosts.size() == 2 && std::ranges::none_of(hosts, &Host::configured);
+}
 
 class ClusterPlanner {
  public:
@@ -20,11 +25,15 @@ class ClusterPlanner {
   Result<Plan> plan() && {
     RETURN_IF_ERROR(find_cluster());
     HOLDFAST_TRY(addresses_, choose_addresses(hosts_, options_));
+    RETURN_IF_ERROR(choose_outside_witness());
     RETURN_IF_ERROR(choose_quorum_disk());
     RETURN_IF_ERROR(choose_data_disks());
     RETURN_IF_ERROR(plan_multipath(hosts_, chosen_, &plan_));
     if (!leader_->configured()) create();
     set_properties();
+    // The witness accepts a repeat from this cluster, even if the token has expired since.
+    if (!outside_.empty())
+      step(*leader_, "join the outside witness", "holdfast witness join -", Step::reads_witness_token);
     if (!std::ranges::all_of(hosts_, &Host::configured) && !std::exchange(cluster_.witnesses_pending, true))
       step(*leader_, "record that nodes are being added",
            fmt::format("holdfast db set {} Witnesses=pending", setup_key));
@@ -56,17 +65,43 @@ class ClusterPlanner {
     return {};
   }
 
+  Status choose_outside_witness() {
+    if (options_.witness_token.empty()) return {};
+    HOLDFAST_TRY(const auto token, witness::Token::parse(options_.witness_token));
+    if (is_in(token.device, cluster_.witnesses)) return {};
+    const auto is_on_node = [](const std::string& device) { return !node_of_witness(device).empty(); };
+    if (hosts_.size() != 2 || !std::ranges::all_of(cluster_.witnesses, is_on_node)) {
+      plan_.notes.emplace_back(
+          "--witness applies only to two nodes without a third witness. Show the witnesses with: holdfast "
+          "quorum status");
+      return {};
+    }
+    const auto names = core::host_names_of(token.device);
+    for (const Host& host : hosts_)
+      for (const auto& network : host.facts.networks)
+        if (is_in(network.address, names))
+          return refusal(fmt::format("Cannot use the witness at {}: the address belongs to {}",
+                                     network.address, host.name),
+                         fmt::format("Run on a third machine: {}", witness_token_command));
+    outside_ = token.device;
+    return {};
+  }
+
   Status choose_quorum_disk() {
     if (options_.keep_witnesses && !leader_->configured() && hosts_.size() > 2)
       return refusal("Cannot use --keep-witnesses: the new cluster would depend on " + leader_->name,
                      "Omit the option. Change the witnesses afterwards with: holdfast quorum set");
-    const bool needed = needs_quorum_disk(hosts_);
-    if (options_.quorum_disk.empty())
-      return needed ? refusal("Cannot create the cluster: two nodes need --quorum-disk WWN", choice_hint)
-                    : Status();
+    if (needs_third_witness(hosts_, options_))
+      return refusal(
+          "Cannot create the cluster: two machines alone cannot fail over safely, so they need --quorum-disk "
+          "WWN "
+          "or --witness TOKEN",
+          fmt::format("{}. Without an array, get a token on a third machine: {}", choice_hint,
+                      witness_token_command));
+    if (options_.quorum_disk.empty()) return {};
     HOLDFAST_TRY(const auto identity, find_disk(hosts_, options_.quorum_disk));
     const Disk& disk = disks_.at(identity);
-    if (!needed) {
+    if (!is_new_pair(hosts_)) {
       if (disk.use != "quorum")
         plan_.notes.emplace_back(
             "--quorum-disk applies only to a new cluster of two nodes. Show the witnesses with: holdfast "
@@ -86,7 +121,7 @@ class ClusterPlanner {
   }
 
   Status choose_data_disks() {
-    const bool tests = needs_fencing_test(hosts_) && !options_.no_fencing_test;
+    const bool tests = needs_fencing_test(hosts_, options_) && !options_.no_fencing_test;
     std::string rejected;
     for (const auto& text : options_.data_disks) {
       HOLDFAST_TRY(const auto identity, find_disk(hosts_, text));
@@ -188,13 +223,16 @@ class ClusterPlanner {
     }
     if (cluster_.witnesses_pending)
       step(*leader_, "verify the cluster", "holdfast cluster check", Step::check);
-    if (needs_fencing_test(hosts_))
+    if (needs_fencing_test(hosts_, options_))
       plan_.notes.emplace_back(
           "Not all nodes have passed the fencing test. When you have an empty disk, repeat setup with "
           "--data-disk WWN in place of --no-fencing-test");
   }
 
   void set_witnesses() {
+    if (!outside_.empty())
+      return step(*leader_, "set the witnesses",
+                  core::recommended_set_command(options_.hosts, {outside_}) + " --yes --wait 300");
     std::vector<std::string> nodes, others;
     for (const auto& witness : cluster_.witnesses) {
       const std::string node(node_of_witness(witness));
@@ -211,6 +249,11 @@ class ClusterPlanner {
       step(*leader_,
            wanted == 2 ? "set the witnesses" : "set the witnesses (one node alone can then no longer run)",
            command + " --yes --wait 300");
+    else if (wanted == 2 && others.empty())
+      plan_.notes.push_back(fmt::format(
+          "The cluster stops if its only witness {} fails. Run on a third machine: {}. Then repeat "
+          "setup with: --witness TOKEN",
+          cluster_.witnesses.front(), witness_token_command));
     else if (cluster_.witnesses.size() == 1)
       plan_.notes.push_back(
           fmt::format("The cluster stops if its only witness {} fails. Add witnesses with: {}",
@@ -225,19 +268,28 @@ class ClusterPlanner {
   Addresses addresses_;
   std::set<std::string> chosen_;
   std::string quorum_, test_disk_;
+  std::string outside_;  // The witness that the plan adds.
   Plan plan_;
 };
 
 }  // namespace
 
-bool needs_quorum_disk(const Hosts& hosts) {
-  return hosts.size() == 2 && std::ranges::none_of(hosts, &Host::configured);
+bool needs_third_witness(const Hosts& hosts, const Options& options) {
+  return is_new_pair(hosts) && options.quorum_disk.empty() && options.witness_token.empty();
 }
 
-bool needs_fencing_test(const Hosts& hosts) {
-  return std::ranges::any_of(hosts, [](const Host& host) {
-    return !host.cluster || !host.cluster->tested_nodes.contains(host.name);
-  });
+bool uses_disks(const Hosts& hosts, const Options& options) {
+  for (const Host& host : hosts)
+    for (const auto& [identity, disk] : host.disks)
+      if (is_cluster_disk(disk)) return true;
+  return !options.portals.empty() || !options.quorum_disk.empty() || !options.data_disks.empty() ||
+         !shared_disks(hosts).empty();
+}
+
+bool needs_fencing_test(const Hosts& hosts, const Options& options) {
+  return uses_disks(hosts, options) && std::ranges::any_of(hosts, [](const Host& host) {
+           return !host.cluster || !host.cluster->tested_nodes.contains(host.name);
+         });
 }
 
 Result<Plan> plan_cluster(const Hosts& hosts, const Options& options) {

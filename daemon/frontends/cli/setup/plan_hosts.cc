@@ -57,11 +57,11 @@ Status compare_hosts(const Hosts& hosts, Plan* plan) {
   return {};
 }
 
-void plan_modules(const Host& host, const Options& options, Plan* plan) {
+void plan_modules(const Host& host, const Options& options, bool has_disks, Plan* plan) {
   if (!host.facts.module && host.module_installed)
     plan->steps.push_back(
         {host.name, "load the kernel module", "modprobe holdfast", Step::plain, /*is_optional=*/true});
-  else if (!host.facts.module)
+  else if (!host.facts.module && has_disks)
     plan->notes.push_back(
         fmt::format("{} has no kernel module, so only reservations stop its writes. Run there: {} && "
                     "{}/package-hook build-module",
@@ -108,7 +108,7 @@ Result<Plan> plan_hosts(const Hosts& hosts, const Options& options) {
       plan.notes.push_back(
           fmt::format("{} does not join after a boot. Run there: systemctl enable holdfastd", host.name));
     plan_firewall(host, addresses, &plan);
-    plan_modules(host, options, &plan);
+    plan_modules(host, options, uses_disks(hosts, options), &plan);
   }
   RETURN_IF_ERROR(plan_logins(hosts, options, &plan));
   // An interrupted run can leave a node that has not started. The second plan needs its view of the cluster.

@@ -10,6 +10,7 @@
 #include "frontends/cli/setup/host_shell.h"
 #include "frontends/cli/setup/storage.h"
 #include "ops/session/read.h"
+#include "witness/client/names.h"
 
 namespace holdfast::setup {
 namespace {
@@ -40,6 +41,12 @@ Status check_options(const ops::Context& context, Options* options) {
   for (auto& portal : options->portals) {
     HOLDFAST_TRY(portal, parse_portal(portal));
   }
+  if (!options->witness_token.empty() && (!options->quorum_disk.empty() || options->keep_witnesses))
+    return refusal("Cannot combine --witness with --quorum-disk or --keep-witnesses",
+                   "Omit one of the options");
+  if (options->witness_token == "-" && options->chap_file == "-")
+    return refusal("Cannot read both --witness and --chap-file from standard input",
+                   "Put the CHAP settings into a file");
   auto disks = options->data_disks;
   if (!options->quorum_disk.empty()) disks.push_back(options->quorum_disk);
   for (const auto& text : disks)
@@ -58,6 +65,7 @@ class Session {
   Status run() {
     ops::set_line_limit(out_, 0);  // A table must not cut the WWN or the contents of a disk.
     RETURN_IF_ERROR(read_chap());
+    RETURN_IF_ERROR(read_witness_token());
     out_ << fmt::format("Inspecting {}\n", join(options_.hosts)) << std::flush;
     RETURN_IF_ERROR(inspect());
     if (can_ask()) RETURN_IF_ERROR(ask_for_array());
@@ -68,6 +76,7 @@ class Session {
       return finish(first.notes);
     }
     if (can_ask()) RETURN_IF_ERROR(ask_for_disks());
+    if (can_ask()) RETURN_IF_ERROR(ask_for_witness());
     HOLDFAST_TRY(Plan second, plan_cluster(hosts_, options_));
     // An empty plan is not shown, but its firewall rules are needed before the join.
     if (first.steps.empty())
@@ -92,6 +101,14 @@ class Session {
     return {};
   }
 
+  Status read_witness_token() {
+    if (options_.witness_token.empty()) return {};
+    HOLDFAST_TRY(options_.witness_token, ops::read_word(context_, options_.witness_token));
+    if (const auto token = witness::Token::parse(options_.witness_token); !token)
+      return fail("Cannot use the witness", token.error());
+    return {};
+  }
+
   tl::unexpected<Error> cancelled() const {
     return fail(ErrorCode::cancelled,
                 steps_.empty() ? "Cancelled: nothing was changed"
@@ -107,10 +124,11 @@ class Session {
   }
 
   Status ask_for_array() {
-    if (options_.portals.empty() && shared_disks(hosts_).empty() &&
+    if (options_.portals.empty() && options_.witness_token.empty() && shared_disks(hosts_).empty() &&
         !std::ranges::all_of(hosts_, &Host::configured)) {
       out_ << "The hosts share no disk yet. The array must allow these initiators:\n";
       for (const Host& host : hosts_) print_indented(host.name + ": " + host.facts.initiator);
+      out_ << "If you have no array, leave the answer empty.\n";
       HOLDFAST_TRY(options_.portals, ask("Address of the iSCSI array (--portal): "));
       RETURN_IF_ERROR(check_options(context_, &options_));
       RETURN_IF_ERROR(inspect());
@@ -124,8 +142,9 @@ class Session {
   }
 
   Status ask_for_disks() {
-    const bool quorum = options_.quorum_disk.empty() && needs_quorum_disk(hosts_);
-    const bool data = options_.data_disks.empty() && !options_.no_fencing_test && needs_fencing_test(hosts_);
+    const bool quorum = needs_third_witness(hosts_, options_);
+    const bool data =
+        options_.data_disks.empty() && !options_.no_fencing_test && needs_fencing_test(hosts_, options_);
     const Disks disks = shared_disks(hosts_);
     if (disks.empty() || (!quorum && !data)) return {};
     print_disks("All hosts see these disks:", disks);
@@ -138,6 +157,17 @@ class Session {
                    ask("Disks for data, with an empty disk for the fencing test (--data-disk): "));
     }
     return {};
+  }
+
+  Status ask_for_witness() {
+    if (!needs_third_witness(hosts_, options_)) return {};
+    out_ << "\nTwo machines alone cannot fail over safely. Without a quorum disk, they need a witness.\n"
+            "Install Holdfast on a third machine, and run there with its IP address:\n";
+    print_indented(witness_token_command);
+    HOLDFAST_TRY(const auto answer, ask("Token of the witness (--witness): "));
+    options_.witness_token = join(answer, " ");
+    RETURN_IF_ERROR(check_options(context_, &options_));
+    return read_witness_token();
   }
 
   void print_indented(const std::string& text) {
@@ -195,9 +225,10 @@ class Session {
   }
 
   Status run_step(const Step& step) {
-    const std::string input = step.kind == Step::reads_chap    ? chap_
-                              : step.kind == Step::reads_token ? token_
-                                                               : "";
+    const std::string input = step.kind == Step::reads_chap            ? chap_
+                              : step.kind == Step::reads_token         ? token_
+                              : step.kind == Step::reads_witness_token ? options_.witness_token
+                                                                       : "";
     // The system tools do not sync their files, and a test of a power cut often follows.
     const std::string script = fmt::format("({}) && sync -f /etc /var/lib", step.command);
     HOLDFAST_TRY(auto outcome, run_on_host(context_, options_, step.host, script, input));
@@ -207,7 +238,7 @@ class Session {
     if (outcome.exit_code == 0) return {};
     if (step.kind == Step::check) {
       RETURN_IF_ERROR(inspect());
-      if (options_.no_fencing_test || !needs_fencing_test(hosts_)) {
+      if (options_.no_fencing_test || !needs_fencing_test(hosts_, options_)) {
         failures_.emplace_back(
             "The cluster has failed a check. Correct the findings of: holdfast cluster check");
         return {};

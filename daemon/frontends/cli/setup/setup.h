@@ -17,6 +17,7 @@ struct Options {
   std::vector<std::string> portals, targets;
   std::string chap_file;
   std::string quorum_disk;
+  std::string witness_token;
   std::vector<std::string> data_disks;
   std::vector<std::string> properties;  // Name=Value
   std::vector<std::string> ssh;

@@ -99,10 +99,6 @@ void plan_login(const Host& host, const IscsiPath& path, const std::string& tag,
   plan->steps.push_back(std::move(step));
 }
 
-bool is_cluster_disk(const Disk& disk) {
-  return disk.use == "quorum" || disk.use == "resource";
-}
-
 // udev would otherwise assemble a running mirror, or activate the volumes of an exported disk.
 void announce_disks(const Hosts& hosts, const Host& host, Plan* plan) {
   std::set<std::string> words;

@@ -71,6 +71,14 @@ Nodes sound() {
   return out;
 }
 
+TEST(ClusterWithoutDisks, NeedsNoKernelModule) {
+  Nodes nodes = sound();
+  for (CheckedNode& node : nodes) node.status.mutable_nodes(0)->set_protection("watchdog");
+  EXPECT_EQ(validate_nodes(nodes).verdict("n1", "protection"), "warning");
+  for (CheckedNode& node : nodes) node.node_preflight.clear_disks();
+  EXPECT_EQ(validate_nodes(nodes).verdict("n1", "protection"), "ok");
+}
+
 // The remarks for nodes whose longest gap is that of n2.
 std::string timeout_advice(uint64_t gap_ms, uint64_t timeout_ms, size_t nodes_with_a_week) {
   Nodes nodes = sound();

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "frontends/cli/setup/storage.h"
+#include "witness/client/names.h"
 
 namespace holdfast::setup {
 namespace {
@@ -53,6 +54,20 @@ class SetupPlan : public testing::Test {
     }
   }
 
+  void remove_array() {
+    for (Host& host : hosts) {
+      host.disks.clear();
+      host.facts.module = false;
+    }
+    options = {.hosts = options.hosts};
+  }
+  // Returns the device.
+  std::string give_token(const std::string& address) {
+    std::string device = witness::OutsideName{{address, 7422}, std::string(32, 'a')}.text();
+    options.witness_token = witness::Token{device, "secret"}.text();
+    return device;
+  }
+
   static std::string text(const Result<Plan>& plan) {
     if (!plan) return "refused: " + plan.error().text();
     std::string out;
@@ -90,6 +105,45 @@ TEST_F(SetupPlan, ThreeHostsNeedNoQuorumDisk) {
               AllOf(HasSubstr("--quorum node:n1"), HasSubstr("quorum set node:n1 node:n2 node:n3 --yes")));
   options.keep_witnesses = true;
   EXPECT_THAT(second(), refused("would depend on n1"));
+}
+
+TEST_F(SetupPlan, TwoHostsWithoutAnArrayNeedOnlyAWitness) {
+  remove_array();
+  EXPECT_THAT(second(), AllOf(refused("--witness TOKEN"), HasSubstr("holdfast witness token")));
+  give_token("198.51.100.2");
+  EXPECT_THAT(second(), refused("belongs to n2"));
+  const std::string device = give_token("192.0.2.9");
+  EXPECT_EQ(first(), "");
+  EXPECT_THAT(second(), AllOf(HasSubstr("--quorum node:n1"), HasSubstr("n1# holdfast witness join -\n"),
+                              HasSubstr("quorum set node:n1 node:n2 " + device), Not(HasSubstr("--disk")),
+                              Not(HasSubstr("note")), Not(HasSubstr(options.witness_token))));
+}
+
+TEST_F(SetupPlan, ARepeatAddsTheOutsideWitnessOnce) {
+  finish_cluster();
+  remove_array();
+  hosts[0].cluster->witnesses = {"node:n1"};
+  hosts[0].cluster->tested_nodes.clear();
+  EXPECT_THAT(second(), only_note("--witness TOKEN"));
+  const std::string device = give_token("192.0.2.9");
+  EXPECT_THAT(second(), StartsWith("n1# holdfast witness join -\nn1# holdfast quorum set"));
+  hosts[0].cluster->witnesses = {"node:n1", "node:n2", device};
+  EXPECT_EQ(first() + second(), "");
+  give_token("192.0.2.8");
+  EXPECT_THAT(second(), only_note("applies only"));
+}
+
+TEST_F(SetupPlan, OnlySharedDisksNeedAFencingTestAndTheKernelModule) {
+  options = {.hosts = options.hosts};
+  give_token("192.0.2.9");
+  hosts[0].facts.module = false;
+  EXPECT_THAT(first(), HasSubstr("no kernel module"));
+  EXPECT_THAT(second(), refused("--data-disk"));
+  finish_cluster();
+  add_host().disks.clear();  // The new host lacks the disks of the cluster.
+  EXPECT_THAT(second(), refused("--data-disk"));
+  remove_array();
+  EXPECT_THAT(first() + second(), AllOf(HasSubstr("node add n3"), Not(HasSubstr("note"))));
 }
 
 TEST_F(SetupPlan, AFinishedClusterNeedsNothing) {

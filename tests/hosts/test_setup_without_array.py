@@ -1,0 +1,48 @@
+"""`holdfast setup` on hosts that share no disk."""
+import pytest
+from hosts import HEARTBEAT_TIMEOUT_MS, Site
+from support import wait_for
+
+pytestmark = pytest.mark.long
+SETUP = f"holdfast setup n1 n2 --no-watchdog --set HeartbeatTimeoutMs={HEARTBEAT_TIMEOUT_MS}"
+
+
+def start_witness(site: Site) -> str:
+    """Makes the third host a witness, and returns its token."""
+    site.witness = site.nodes.pop()
+    site.witness.sh("systemctl enable --now holdfast-witness")
+    return site.witness.json(f"witness token --address {site.witness.address}")["token"]
+
+
+def test_setup_asks_two_hosts_for_a_witness_and_the_service_survives_each_node():
+    with Site(3, cluster=False) as site:
+        token = start_witness(site)
+        n1, n2 = site.nodes
+        refused = n1.run(f"{SETUP} --yes")
+        assert refused.returncode != 0 and "--witness TOKEN" in refused.stderr
+        output = n1.sh(f"script -qe --echo never -c '{SETUP}' /dev/null", f"\n{token}\ny\n")
+        assert "Token of the witness" in output and "runs on n1, n2" in output
+        assert not any(word in output for word in (token, "fencing", "kernel module", "--data-disk")), output
+        assert "Nothing was changed" in n1.sh(f"{SETUP} --yes")
+        n1.sh("holdfast group create g; holdfast resource create p --group g --type generic-program 'CommandLine=/bin/sleep 100000'")
+        n1.sh("holdfast group online g")
+        for lost, other in ((n1, n2), (n2, n1)):
+            site.await_witnesses()
+            lost.power_cut()
+            wait_for(f"{other.name} runs the service", lambda: other.sh("pgrep -f '^/bin/sleep 100000'"), 60)
+            lost.power_on()
+            wait_for(f"{lost.name} joins", lambda: lost.status()["phase"] == "member", 60)
+
+
+def test_a_repeat_continues_after_an_expired_token():
+    with Site(3, cluster=False) as site:
+        expired = start_witness(site)
+        site.witness.sh("systemctl restart holdfast-witness")
+        token = site.witness.json(f"witness token --address {site.witness.address}")["token"]
+        n1 = site.nodes[0]
+        failed = n1.run(f"{SETUP} --yes --witness {expired}")
+        assert failed.returncode != 0 and "Create a new token" in failed.stdout
+        n1.sh(f"{SETUP} --yes --witness -", token)
+        site.await_witnesses()
+        assert len(n1.status()["quorum"]["witnesses"]) == 3
+        assert "Nothing was changed" in n1.sh(f"{SETUP} --yes --witness {token}")
