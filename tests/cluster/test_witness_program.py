@@ -227,3 +227,25 @@ def test_a_new_node_needs_no_removed_witness_and_a_stop_waits_for_no_frozen_witn
             witness.freeze()
         first.stop(timeout=7)
         commits(second)
+
+
+@pytest.mark.long
+def test_the_survivor_of_two_machines_names_the_node_with_the_witness_and_no_lun():
+    with WitnessCluster(2) as c:
+        first, second = c.nodes
+        assert "third machine" in first.cli("--yes", "quorum", "set", "node:n1", "node:n2", check=False).stderr
+        first.cli("cluster", "set", "QuorumStallMaxMs=8000")
+        first.start_app()
+        first.stop()
+        first.power_loss()
+        shown = []
+
+        def has_left() -> bool:
+            for argv in (["status"], ["quorum", "status"], ["db", "set", "apps/shop", "At=1"]):
+                done = local(second, *argv, check=False)
+                shown.append(done.stdout + done.stderr)
+            return "no member answers" in shown[-3]
+
+        wait_for("n2 waits for the quorum", has_left, 60, 1)
+        assert "node 'n1', which has the only witness" in shown[-3]
+        assert not [line for line in "".join(shown).splitlines() + second.log.read_text().splitlines() if "LUN" in line or "array" in line]

@@ -18,7 +18,7 @@ std::string in_brief(const std::string& text) {
       {"RESOURCE_STATE", "res "},
       {"RESOURCE_HELD", "held "},
       {"Forming the cluster in epoch", "forms "},
-      {"Arbitrating for the quorum LUN", "contests"},
+      {"Arbitrating for the quorum", "contests"},
       {"This node left the cluster: ", "LIFE ENDED"},
       {"Leaving the cluster, because", "pruned"},
       {"CLUSTER_STATE", "ready "},

@@ -51,7 +51,7 @@ Others look_at_all(const std::vector<CheckedNode>& nodes) {
 void validate_quorum(const CheckedNode& node, CheckReport* report) {
   const auto& quorum = node.status.quorum();
   if (quorum.state() == "unreachable" || quorum.state() == "degraded")
-    report->add(node.name, "quorum", fmt::format("Cannot reach the quorum LUN: {}", quorum.reason()),
+    report->add(node.name, "quorum", fmt::format("Cannot reach the quorum: {}", quorum.reason()),
                 fmt::format("Show the paths with: holdfast --node {} quorum status", node.name));
   for (const auto& witness : quorum.witnesses())
     if (witness.state() == "lost" || witness.state() == "unreachable" ||

@@ -316,7 +316,7 @@ void CheckpointManager::follow_gifts(Instant now) {
     done(named ? Status()
                : fail(ErrorCode::timeout,
                       fmt::format("The files of resource '{}' were not stored within 20 s", name), 0,
-                      "Check the quorum LUN with: holdfast quorum status"));
+                      "Check the quorum with: holdfast quorum status"));
   }
 }
 

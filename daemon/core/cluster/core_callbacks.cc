@@ -237,7 +237,7 @@ void Core::on_members_late(NodeSet late) {
 
 void Core::on_log_trouble(const std::string& reason) {
   out_.trace.push_back(fmt::format(
-      "Cannot use the log on the quorum LUN: {}. Retrying; check the LUN with: holdfast quorum status",
+      "Cannot use the log on the quorum: {}. Retrying; check the quorum with: holdfast quorum status",
       reason));
   quorum_.on_io_failed(reason);
 }

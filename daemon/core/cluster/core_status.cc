@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/version.h"
+#include "base/witness_name.h"
 #include "build_config.h"
 #include "core/cluster/core.h"
 #include "core/failover/placement/policy.h"
@@ -214,12 +215,14 @@ void Core::fill_runtime(api::Status* s) const {
   }
   warn_of_old_backups(tree(), wall_ms_, s);
   warn_of_quarantines(tree(), wall_ms_, s);
+  const char* only_device = is_file_witness(config_.quorum_device) ? "witness" : "quorum LUN";
   if (lun_lost_at_.is_never())
     for (const NodeId id : m.view().set())
       if (!m.reaches_lun(id))
         warn(s, warning::quorum_unreachable, {.node = node_name(id)},
              fmt::format("node '{}' cannot reach {}", node_name(id),
-                         quorum_.has_witnesses() ? "a majority of the witnesses" : "the current quorum LUN"),
+                         quorum_.has_witnesses() ? "a majority of the witnesses"
+                                                 : fmt::format("the current {}", only_device)),
              fmt::format("Check it with: holdfast --node {} quorum status", node_name(id)));
   for (const NodeId id : m.diverged())
     warn(s, warning::replica_diverged, {.node = node_name(id)},
@@ -228,7 +231,7 @@ void Core::fill_runtime(api::Status* s) const {
   if (quorum_.degraded() || !lun_lost_at_.is_never())
     warn(s, warning::quorum_degraded, {},
          with_reason(quorum_.has_witnesses() ? "no majority of the witnesses answers"
-                                             : "the quorum LUN does not answer",
+                                             : fmt::format("the {} does not answer", only_device),
                      q->reason()) +
              ". Changes and failovers wait",
          "Check the quorum with: holdfast quorum status");

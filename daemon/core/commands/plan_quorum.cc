@@ -81,7 +81,10 @@ Status Planner::quorum_set() {
   if (devices.size() != 1 && devices.size() != 3 && devices.size() != 5)
     return refuse(ErrorCode::invalid_argument,
                   fmt::format("a quorum has 1, 3 or 5 witnesses, not {}", devices.size()),
-                  "Name all witnesses, also those that stay. List them with: holdfast quorum status");
+                  devices.size() == 2
+                      ? "Two witnesses survive no failure. Add a LUN, or a witness on a third machine from: "
+                        "holdfast witness join TOKEN"
+                      : "Name all witnesses, also those that stay. List them with: holdfast quorum status");
   return want_witnesses(devices);
 }
 

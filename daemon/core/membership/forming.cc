@@ -113,8 +113,8 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
                        quorum_.mismatch());
   if (quorum_.has_witnesses() && !quorum_.reaches())
     return "no member answers, and this node reaches no majority of the witnesses";
-  if (!seen || !quorum_.reaches()) return "no member answers, and the quorum LUN is not reachable";
-  if (now - seen->read_at > head_fresh_max) return "no member answers; reading the quorum LUN";
+  if (!seen || !quorum_.reaches()) return "no member answers, and the quorum is not reachable";
+  if (now - seen->read_at > head_fresh_max) return "no member answers; reading the quorum";
   if (!seen->head.valid) return "the quorum LUN holds no valid superblock";
   if (std::string why = why_lun_may_be_a_copy(now); !why.empty()) return why;
   const auto& superblock = seen->head.superblock;

@@ -521,7 +521,7 @@ void Membership::tick_member(Instant now) {
       return enter_regroup(RegroupCause::configuration, "the witness set changes", now);
     // Another node may form after a longer silence on the disk, if it was a non-member for just as long.
     if (quorum_.holding() && now - std::max(quorum_.proven_at(), whole_at_) > timing_.quorum_stall_max) {
-      must_leave(fmt::format("no disk heartbeat reached the quorum LUN for {} ms, and a missing node could "
+      must_leave(fmt::format("no disk heartbeat reached the quorum for {} ms, and a missing node could "
                              "form another cluster: {}",
                              timing_.quorum_stall_max.ms(), quorum_.degraded_reason()),
                  now);

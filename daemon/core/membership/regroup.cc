@@ -348,7 +348,7 @@ void Membership::arbitrate_if_all_accepted(Instant now) {
   if (request.arbitration_delay > arbitration_delay_max)  // The limit includes the delay.
     request.time_limit = request.time_limit + request.arbitration_delay;
   events_.trace(fmt::format(
-      "Arbitrating for the quorum LUN in {}{}", view.text(),
+      "Arbitrating for the quorum in {}{}", view.text(),
       request.arbitration_delay.ns ? fmt::format(" after {} ms", request.arbitration_delay.ms()) : ""));
   (void)now;
   quorum_.arbitrate(std::move(request));
@@ -396,7 +396,7 @@ void Membership::on_arbitrated(const ArbitrationResult& result, Instant now) {
     return;
   }
   events_.trace(
-      fmt::format("Cannot arbitrate, because the quorum LUN does not answer: {}. Retrying; check the LUN "
+      fmt::format("Cannot arbitrate, because the quorum does not answer: {}. Retrying; check the quorum "
                   "with: holdfast quorum status",
                   result.reason));
 }

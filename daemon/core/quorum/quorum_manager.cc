@@ -88,7 +88,7 @@ Task<void> QuorumManager::hand_over_job(std::string device, uint64_t log_id, Res
   bool ours = may_write() && session_.key() == key;
   if (ours) ours = co_await proves_ownership();
   if (!ours || !may_write()) {
-    done(fail(ErrorCode::no_quorum, "this node cannot prove that it still owns the quorum LUN"));
+    done(fail(ErrorCode::no_quorum, "this node cannot prove that it still owns the quorum"));
     co_return;
   }
   disk::Superblock last = superblock_;
@@ -202,7 +202,7 @@ Task<void> QuorumManager::disk_heartbeat_job() {
   if (!holding_ || arbitrating_ || has_witnesses()) co_return;
   if (!session_.keyed()) {
     // Q3: a new session may only read. Once the LUN answers, a view change re-keys.
-    degrade(lane_.last_error.empty() ? "the session to the quorum LUN broke" : lane_.last_error);
+    degrade(lane_.last_error.empty() ? "the session to the quorum device broke" : lane_.last_error);
     bool open = co_await lane_.ensure_open(config_.open_deadline);
     if (!open) co_return;
     HeadView head;

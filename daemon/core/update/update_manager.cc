@@ -399,9 +399,9 @@ void UpdateManager::on_time(Instant now) {
     it = held_.erase(it);
     reply(h.asked.origin, h.asked.incarnation, h.asked.request,
           fail(ErrorCode::no_quorum,
-               "Cannot commit the change: the quorum LUN does not accept updates at present. Nothing was "
+               "Cannot commit the change: the quorum does not accept updates at present. Nothing was "
                "changed",
-               0, "Check the quorum LUN with: holdfast quorum status"),
+               0, "Check the quorum with: holdfast quorum status"),
           {});
   }
   if (paused_ && !recovering_) return;

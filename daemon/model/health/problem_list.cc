@@ -25,6 +25,15 @@ std::string text_without_hint(const api::Warning& warning) {
   return text.ends_with(end) ? text.substr(0, text.size() - end.size()) : text;
 }
 
+std::string unreachable_quorum_hint(const api::Status& status) {
+  const std::string_view host = node_of_witness(status.quorum().device());
+  if (status.quorum().witnesses_size() > 1 || host.empty() || host == status.node_name())
+    return "Check the quorum devices and the other nodes. Show the errors with: holdfast quorum status";
+  return fmt::format(
+      "Start node '{}', which has the only witness. If it runs, show the error with: holdfast quorum status",
+      host);
+}
+
 }  // namespace
 
 bool is_member(const api::NodeStatus& node) {
@@ -57,13 +66,10 @@ std::string some_names(const std::vector<std::string>& names) {
 
 ProblemList::ProblemList(const api::Status& status) {
   if (!is_seen_from_member(status)) {  // The other warnings come from an outdated database.
-    add(make_warning(
-        finding::not_member, {},
-        with_reason(fmt::format("node '{}' is {}", status.node_name(), status.phase()),
-                    status.phase_reason()),
-        status.quorum().state() == "unreachable"
-            ? "Check the quorum devices and the other nodes. Show the errors with: holdfast quorum status"
-            : ""));
+    add(make_warning(finding::not_member, {},
+                     with_reason(fmt::format("node '{}' is {}", status.node_name(), status.phase()),
+                                 status.phase_reason()),
+                     status.quorum().state() == "unreachable" ? unreachable_quorum_hint(status) : ""));
     for (const auto& found : warnings_of(status))
       if (found.code() == warning::login_failed || found.code() == warning::quorum_paths_failed ||
           found.code() == warning::stop_failed)

@@ -35,7 +35,7 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
   };
   if (op.kind != LunOp::Kind::open && op.kind != LunOp::Kind::close && !lun.is_open()) {
     r.code = ErrorCode::connection_lost;
-    r.message = "the session to the quorum LUN is closed";
+    r.message = "the session to the quorum device is closed";
     return r;
   }
   auto read_reservation = [&] {

@@ -156,7 +156,7 @@ const std::vector<Fault> faults = {
        n.status.mutable_quorum()->set_state("unreachable");
        n.status.mutable_quorum()->set_reason("no route");
      },
-     "quorum", "reach the quorum LUN: no route", "holdfast --node n2 quorum status"},
+     "quorum", "reach the quorum: no route", "holdfast --node n2 quorum status"},
     {"QuorumPathIsBroken",
      [](auto& n) {
        auto* path = n.status.mutable_quorum()->add_paths();
