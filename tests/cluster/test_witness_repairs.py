@@ -1,5 +1,6 @@
 """The guards and repairs of a witness set, with broken paths and damaged or moved witnesses."""
 import json
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -236,3 +237,33 @@ def test_a_deleted_lun_is_missing_and_counts_again_when_it_returns():
             wait_for("its path has failed", lambda: all(path["error"] for path in node.status()["quorum"]["paths"]))
         c.target.restart()
         wait_until_current(n1, *devices)
+
+
+def test_the_ups_command_of_the_manual_lets_a_slow_service_stop():
+    with WitnessCluster(3) as c, ThreadPoolExecutor() as pool:
+        n1, n2, n3 = c.nodes
+        set_witnesses(n1, *THREE_NODES)
+        stopping, may_stop, stopped, script = (c.folder / name for name in ("stopping", "may-stop", "stopped", "slow.sh"))
+        script.write_text(f"trap 'touch {stopping}; until [ -e {may_stop} ]; do sleep 0.1; done; touch {stopped}; exit' TERM\n"
+                          "while :; do sleep 0.1; done\n")
+        n1.cli("group", "create", "db", "PersistentState=0")
+        n1.cli("resource", "create", "db", "--group", "db", "--type", "generic-program", f"CommandLine=/bin/sh {script}", "StopTimeout=60s")
+        n1.cli("group", "online", "db", "--node", "n3")
+
+        def on_alarm(node) -> None:
+            node.cli("cluster", "shutdown", "--yes", "--wait", "300", check=False)
+            node.stop()  # as systemd does before it stops the witness
+            assert stopped.exists()
+            node.power_loss()
+
+        alarms = [pool.submit(on_alarm, n1)]
+        wait_for("the service is stopping", stopping.exists)
+        alarms.append(pool.submit(on_alarm, n2))
+        time.sleep(3)  # In this time, neither node may stop.
+        may_stop.touch()
+        for alarm in alarms:
+            alarm.result()
+        on_alarm(n3)
+        for node in c.nodes:
+            node.power_on()
+        wait_for("the service starts", lambda: c.group_online("db", n1), 60)
