@@ -84,6 +84,24 @@ def test_a_failed_create_can_be_repeated_and_destroy_deletes_the_witness():
         assert node.sh(f"ls {node.witness.directory}").split() == ["witness.key", "witness.sock"]
 
 
+@pytest.mark.parametrize("compression", [False, True])
+def test_a_new_file_on_btrfs_has_no_copy_on_write(compression):
+    with WitnessCluster(1, start=False) as c:
+        [node] = c.nodes
+        image, directory = c.folder / "btrfs", str(node.witness.directory)
+        run("truncate", "--size=400M", str(image))
+        run("mkfs.btrfs", "-q", str(image))
+        node.witness.directory.mkdir()
+        node.start_journal()  # gives the node its own mounts
+        if (mounted := node.exec("mount", "-o", "loop", str(image), directory, check=False)).returncode != 0:
+            pytest.skip(f"Cannot mount Btrfs: {mounted.stderr}")
+        if compression:
+            node.exec("chattr", "+c", directory)
+        node.witness.start()
+        assert create(node, "node:n1").returncode == 0
+        assert "No_COW" in node.sh(f"lsattr -l {directory}/*/data")
+
+
 def test_a_witness_without_root_keeps_clusters_apart():
     with WitnessCluster(2, start=False) as c:
         (first, second), witness = c.nodes, c.add_outside()
@@ -209,3 +227,25 @@ def test_a_new_node_needs_no_removed_witness_and_a_stop_waits_for_no_frozen_witn
             witness.freeze()
         first.stop(timeout=7)
         commits(second)
+
+
+@pytest.mark.long
+def test_the_survivor_of_two_machines_names_the_node_with_the_witness_and_no_lun():
+    with WitnessCluster(2) as c:
+        first, second = c.nodes
+        assert "third machine" in first.cli("--yes", "quorum", "set", "node:n1", "node:n2", check=False).stderr
+        first.cli("cluster", "set", "QuorumStallMaxMs=8000")
+        first.start_app()
+        first.stop()
+        first.power_loss()
+        shown = []
+
+        def has_left() -> bool:
+            for argv in (["status"], ["quorum", "status"], ["db", "set", "apps/shop", "At=1"]):
+                done = local(second, *argv, check=False)
+                shown.append(done.stdout + done.stderr)
+            return "no member answers" in shown[-3]
+
+        wait_for("n2 waits for the quorum", has_left, 60, 1)
+        assert "node 'n1', which has the only witness" in shown[-3]
+        assert not [line for line in "".join(shown).splitlines() + second.log.read_text().splitlines() if "LUN" in line or "array" in line]

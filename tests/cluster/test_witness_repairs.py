@@ -1,9 +1,10 @@
 """The guards and repairs of a witness set, with broken paths and damaged or moved witnesses."""
 import json
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from hfcluster import ip_in, wait_for
+from hfcluster import ip_in, run, wait_for
 from nvme_nodes import DATA, NvmeCluster
 from test_witnesses import THREE_NODES, local, shut_down, warning
 from witnesses import Witness, WitnessCluster, set_witnesses, wait_until_current
@@ -206,3 +207,63 @@ def test_a_rebuild_refuses_a_node_name_in_the_wrong_case():
     with WitnessCluster(1) as c:
         c.nodes[0].stop()
         assert "'N1' does not exist" in local(c.nodes[0], "quorum", "rebuild", "--device", "node:N1", check=False).stderr
+
+
+def test_the_space_for_files_is_shown_and_a_change_warns_before_it_shrinks():
+    with WitnessCluster(2, quorum="lun", start=False) as c:
+        run("truncate", "--size=512M", str(c.target.image))
+        c.target.restart()
+        c.form()
+        n1 = c.nodes[0]
+        local = ("--config", str(n1.config))
+        assert "437 MiB for checkpointed files" in n1.cli("quorum", "status").stdout
+        smaller = c.target.add_lun(2, 256)
+        assert "shrinks from 437 MiB to 181 MiB" in n1.cli(*local, "quorum", "replace", smaller, "--yes").stderr
+        devices = ("node:n1", "node:n2", smaller)
+        assert "shrinks from 181 MiB to 53 MiB" in n1.cli(*local, "quorum", "set", *devices, "--yes").stderr
+        for node in c.nodes:
+            wait_for(f"{node.name} shows the space", lambda: node.status()["quorum"]["file_space_bytes"] >> 20 == 53)
+        assert "shrinks" not in n1.cli(*local, "quorum", "set", *devices, "--yes").stderr
+
+
+def test_a_deleted_lun_is_missing_and_counts_again_when_it_returns():
+    with WitnessCluster(2, quorum="lun") as c:
+        n1 = c.nodes[0]
+        devices = ("node:n1", "node:n2", c.target.url)
+        set_witnesses(n1, *devices)
+        c.target.remove_lun(1)
+        for node in c.nodes:
+            wait_for("the LUN is missing", lambda: f"LUN of witness {c.target.url} is missing" in node.cli("status", check=False).stdout)
+            wait_for("its path has failed", lambda: all(path["error"] for path in node.status()["quorum"]["paths"]))
+        c.target.restart()
+        wait_until_current(n1, *devices)
+
+
+def test_the_ups_command_of_the_manual_lets_a_slow_service_stop():
+    with WitnessCluster(3) as c, ThreadPoolExecutor() as pool:
+        n1, n2, n3 = c.nodes
+        set_witnesses(n1, *THREE_NODES)
+        stopping, may_stop, stopped, script = (c.folder / name for name in ("stopping", "may-stop", "stopped", "slow.sh"))
+        script.write_text(f"trap 'touch {stopping}; until [ -e {may_stop} ]; do sleep 0.1; done; touch {stopped}; exit' TERM\n"
+                          "while :; do sleep 0.1; done\n")
+        n1.cli("group", "create", "db", "PersistentState=0")
+        n1.cli("resource", "create", "db", "--group", "db", "--type", "generic-program", f"CommandLine=/bin/sh {script}", "StopTimeout=60s")
+        n1.cli("group", "online", "db", "--node", "n3")
+
+        def on_alarm(node) -> None:
+            node.cli("cluster", "shutdown", "--yes", "--wait", "300", check=False)
+            node.stop()  # as systemd does before it stops the witness
+            assert stopped.exists()
+            node.power_loss()
+
+        alarms = [pool.submit(on_alarm, n1)]
+        wait_for("the service is stopping", stopping.exists)
+        alarms.append(pool.submit(on_alarm, n2))
+        time.sleep(3)  # In this time, neither node may stop.
+        may_stop.touch()
+        for alarm in alarms:
+            alarm.result()
+        on_alarm(n3)
+        for node in c.nodes:
+            node.power_on()
+        wait_for("the service starts", lambda: c.group_online("db", n1), 60)

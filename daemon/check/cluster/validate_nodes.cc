@@ -29,6 +29,7 @@ struct Others {
   std::string software;
   int64_t clock_ahead_ms = 0;  // the median
   bool gate = false;
+  bool has_disks = false;
 };
 
 Others look_at_all(const std::vector<CheckedNode>& nodes) {
@@ -40,6 +41,7 @@ Others look_at_all(const std::vector<CheckedNode>& nodes) {
     releases.push_back(node.status.software());
     clocks.push_back(node.clock_ahead_ms);
     out.gate = out.gate || has_gate(node);
+    out.has_disks = out.has_disks || !node.looked_closely() || node.node_preflight.disks_size() > 0;
   }
   out.software = most_frequent(releases);
   out.clock_ahead_ms = median(std::move(clocks));
@@ -49,7 +51,7 @@ Others look_at_all(const std::vector<CheckedNode>& nodes) {
 void validate_quorum(const CheckedNode& node, CheckReport* report) {
   const auto& quorum = node.status.quorum();
   if (quorum.state() == "unreachable" || quorum.state() == "degraded")
-    report->add(node.name, "quorum", fmt::format("Cannot reach the quorum LUN: {}", quorum.reason()),
+    report->add(node.name, "quorum", fmt::format("Cannot reach the quorum: {}", quorum.reason()),
                 fmt::format("Show the paths with: holdfast --node {} quorum status", node.name));
   for (const auto& witness : quorum.witnesses())
     if (witness.state() == "lost" || witness.state() == "unreachable" ||
@@ -73,7 +75,7 @@ void recommend_witnesses(const api::Status& status, CheckReport* report) {
 }
 
 void validate_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
-  validate_module(node.name, has_gate(node), others.gate, report);
+  if (others.has_disks || others.gate) validate_module(node.name, has_gate(node), others.gate, report);
   if (protection_of(node).contains(core::protection::module_outdated))
     report->add(node.name, "protection",
                 "The loaded kernel module is older than 0.3.0 and lacks safety fixes",
@@ -145,6 +147,7 @@ CheckReport validate_nodes(const std::vector<CheckedNode>& nodes) {
   }
   if (const auto member = std::ranges::find_if(nodes, &CheckedNode::takes_part); member != nodes.end())
     recommend_witnesses(member->status, &out);
+  advise_on_timeout(nodes, &out);
   validate_networks(nodes, &out);
   validate_disks(nodes, &out);
   validate_fence_devices(nodes, &out);

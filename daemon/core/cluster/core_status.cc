@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/version.h"
+#include "base/witness_name.h"
 #include "build_config.h"
 #include "core/cluster/core.h"
 #include "core/failover/placement/policy.h"
@@ -91,6 +92,7 @@ void Core::fill_witnesses(api::QuorumStatus* status) const {
     shown.set_reason(pool.problem_of(witness));
     shown.set_diverged(pool.has_diverged(witness));
     describe_latency(membership_.latency_of(witness.id()), membership_.timing(), &shown);
+    shown.set_is_missing(pool.is_missing(witness));
     if (const Witness* found = pool.find(witness.id()))
       for (const auto& name : found->queue.storage_system) shown.add_storage_system(name);
     for (const NodeId id : takes_part() ? members() : NodeSet::of(config_.self))
@@ -187,6 +189,9 @@ void Core::fill_runtime(api::Status* s) const {
     q->set_state(quorum_.reaches() ? "observed" : "unreachable");
     if (!quorum_.reaches()) q->set_reason(quorum_.mismatch().empty() ? lane_.last_error : quorum_.mismatch());
   }
+  const Extent files = file_region();
+  q->set_file_offset_bytes(files.offset_bytes);
+  q->set_file_space_bytes(files.size_bytes);
   if (quorum_.has_witnesses()) fill_witnesses(q);
   size_t broken = 0;
   for (const auto& path : quorum_paths_) {
@@ -214,12 +219,14 @@ void Core::fill_runtime(api::Status* s) const {
   }
   warn_of_old_backups(tree(), wall_ms_, s);
   warn_of_quarantines(tree(), wall_ms_, s);
+  const char* only_device = is_file_witness(config_.quorum_device) ? "witness" : "quorum LUN";
   if (lun_lost_at_.is_never())
     for (const NodeId id : m.view().set())
       if (!m.reaches_lun(id))
         warn(s, warning::quorum_unreachable, {.node = node_name(id)},
              fmt::format("node '{}' cannot reach {}", node_name(id),
-                         quorum_.has_witnesses() ? "a majority of the witnesses" : "the current quorum LUN"),
+                         quorum_.has_witnesses() ? "a majority of the witnesses"
+                                                 : fmt::format("the current {}", only_device)),
              fmt::format("Check it with: holdfast --node {} quorum status", node_name(id)));
   for (const NodeId id : m.diverged())
     warn(s, warning::replica_diverged, {.node = node_name(id)},
@@ -228,7 +235,7 @@ void Core::fill_runtime(api::Status* s) const {
   if (quorum_.degraded() || !lun_lost_at_.is_never())
     warn(s, warning::quorum_degraded, {},
          with_reason(quorum_.has_witnesses() ? "no majority of the witnesses answers"
-                                             : "the quorum LUN does not answer",
+                                             : fmt::format("the {} does not answer", only_device),
                      q->reason()) +
              ". Changes and failovers wait",
          "Check the quorum with: holdfast quorum status");

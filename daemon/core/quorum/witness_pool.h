@@ -85,6 +85,7 @@ class WitnessPool {
   // Returns the devices of the members that may still count, but have never answered this node.
   std::vector<std::string> unread_devices() const;
   bool is_lost(const disk::Witness& member) const;
+  bool is_missing(const disk::Witness& member) const;
   // These return an empty string if there is no problem.
   std::string problem_of(const disk::Witness& member) const;
   std::string problems() const;

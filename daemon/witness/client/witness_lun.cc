@@ -9,9 +9,6 @@ namespace {
 
 using scsi::ReservationType;
 
-// A repeat with the same timeout would only add more handshakes to a busy witness.
-constexpr Duration slow_open_timeout = Duration::seconds(4);
-
 class WitnessLun final : public scsi::Lun {
  public:
   WitnessLun(NodeConfig config, std::shared_ptr<const Peers> peers)
@@ -19,11 +16,13 @@ class WitnessLun final : public scsi::Lun {
 
   Status open(Duration limit) override {
     close();
-    const Instant deadline = uptime_now() + (is_slow_ ? std::max(limit, slow_open_timeout) : limit);
+    // A repeat with the same timeout would only add more handshakes to a busy witness.
+    const Instant begun = uptime_now(),
+                  deadline = begun + (is_slow_ ? std::max(limit, slow_login_timeout) : limit);
     auto connection = Connection::open(config_, *peers_, config_.quorum.device, deadline);
     const auto reply =
         connection.and_then([&](Connection& c) { return c.call(request_of(Request::OPEN), deadline); });
-    if (!reply) is_slow_ = reply.error().code == ErrorCode::timeout;
+    is_slow_ = reply ? uptime_now() - begun > limit / 2 : reply.error().code == ErrorCode::timeout;
     if (!reply)
       return failure(reply.error().code == ErrorCode::not_found && reply.error().os_errno == 0
                          ? ErrorCode::not_found
@@ -31,6 +30,7 @@ class WitnessLun final : public scsi::Lun {
                      reply.error());
     connection_ = std::move(*connection);
     size_bytes_ = reply->size_bytes();
+    has_sparse_reads_ = reply->has_sparse_reads();
     return {};
   }
   void close() override { connection_.reset(); }
@@ -42,7 +42,7 @@ class WitnessLun final : public scsi::Lun {
   Result<scsi::Capabilities> capabilities(Duration) override {
     if (!connection_) return closed();
     scsi::Capabilities can;
-    can.block_size = 4096;
+    can.block_size = block_bytes;
     can.block_count = size_bytes_ / can.block_size;
     can.vendor = "Holdfast";
     can.product = "file witness";
@@ -90,7 +90,7 @@ class WitnessLun final : public scsi::Lun {
 
   Status read(uint64_t offset, void* buffer, size_t size, Duration limit) override {
     const Instant deadline = uptime_now() + limit;
-    Request request = request_of(Request::READ);
+    Request request = request_of(has_sparse_reads_ ? Request::READ_SPARSE : Request::READ);
     for (size_t at = 0; at < size; at += transfer_bytes_max) {
       request.set_offset_bytes(offset + at);
       request.set_size_bytes(std::min(transfer_bytes_max, size - at));
@@ -123,6 +123,8 @@ class WitnessLun final : public scsi::Lun {
     if (connection_ && peers_->is_revoked(connection_->endorser())) close();
     if (!connection_) return closed();
     auto reply = connection_->call(request, deadline);
+    if (reply && request.kind() == Request::READ_SPARSE)
+      if (const Status restored = restore_zeros(&*reply); !restored) reply = fail(restored.error());
     if (reply && reply->data().size() != request.size_bytes())
       reply = fail(ErrorCode::corrupt, "the reply has the wrong size");
     if (reply) {
@@ -150,8 +152,9 @@ class WitnessLun final : public scsi::Lun {
   uint64_t open_count_ = 0;
   std::optional<Connection> connection_;
   uint64_t size_bytes_ = 0;
+  bool has_sparse_reads_ = false;
   ReservationKey holder_;
-  bool is_slow_ = false;  // The last failed open had connected, and then timed out.
+  bool is_slow_ = false;  // The last open was slow, or had connected and then timed out.
 };
 
 }  // namespace
@@ -161,6 +164,10 @@ Result<std::unique_ptr<scsi::Lun>> make_witness_lun(const NodeConfig& config,
   if (node_of_witness(config.quorum.device).empty())
     RETURN_IF_ERROR(OutsideName::parse(config.quorum.device));
   return std::make_unique<WitnessLun>(config, std::move(peers));
+}
+
+uint64_t file_witness_bytes() {
+  return data_bytes;
 }
 
 bool is_witness_lun(const scsi::Lun& lun) {
