@@ -106,12 +106,12 @@ std::string MajorityLog::why_not_adopt(const Lineage& history) const {
   const bool is_usable = is_read(*outside) && outside->is_intact();
   return fmt::format(
       "witness {} has updates up to {} that other witnesses lack, {}, stop holdfastd on all nodes and run "
-      "'holdfast quorum rebuild{}'. See " HOLDFAST_DOC_DIR "/troubleshooting/quorum-rolled-back.md",
+      "'{}'. See " HOLDFAST_DOC_DIR "/troubleshooting/quorum-rolled-back.md",
       device_of(*outside), outside->marked(),
       is_usable           ? "and lacks their updates. To choose a database"
       : is_read(*outside) ? "but its log is damaged. To start without these updates"
                           : "but its log cannot be read. To start without these updates",
-      is_usable ? " --from-witness DEVICE" : "");
+      is_usable ? "holdfast quorum rebuild --from-witness DEVICE" : "holdfast quorum rebuild");
 }
 
 // W9, W11
