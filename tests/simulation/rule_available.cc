@@ -337,7 +337,7 @@ bool FailbackRule::could_fail_back(const Group& group, int node) const {
   return std::ranges::all_of(services_.groups(), [&](const auto& entry) {
     const Group& other = entry.second;
     const auto is_awaited = [&](const std::string& name) {
-      const Group* first = services_.find_on(name, other.owner);
+      const Group* first = services_.find_on(name, &services_.root(other) == &group ? node : other.owner);
       return first != nullptr && may_be_awaited(services_, *first);
     };
     if (&services_.root(other) == &group)
