@@ -585,6 +585,10 @@ void Membership::on_time(Instant now) {
   // The stall limit counts from `whole_at_` too, so it needs no disk heartbeat while all nodes are in contact.
   if (is_owner() && quorum_.has_witnesses() && events_.functional_level() >= level_of_idle_witnesses)
     quorum_.allow_idle_until(whole_at_ + contact_age_max(timing_));
+  // The other members must not promise a takeover that needs a witness which has just failed.
+  const auto answering = std::ranges::count_if(quorum_.witnesses().slots(), &Witness::answers);
+  if (std::exchange(answering_witnesses_, answering) > answering && phase_ == Phase::member)
+    next_heartbeat_ = now;
   // A heartbeat that is nearly due is sent with the current step. The nodes thus synchronize, and wake less
   // often.
   const Duration early = phase_ == Phase::member ? heartbeat_early(timing_) : Duration{};

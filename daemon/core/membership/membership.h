@@ -299,7 +299,8 @@ class Membership {
   std::optional<Regroup> regroup_;
   RegroupCause last_cause_ = RegroupCause::none;
   Instant started_at_, next_heartbeat_, lease_until_, quiet_until_;
-  Instant guard_until_;  // The end of the leases of removed nodes.
+  ptrdiff_t answering_witnesses_ = 0;  // in the last step
+  Instant guard_until_;                // The end of the leases of removed nodes.
   // The lease that this node uses. It grows only after every member has the update `timing_since_`, because
   // they must know how long to wait after removing this node.
   Duration lease_;
