@@ -9,7 +9,8 @@ from witnesses import WitnessCluster, set_witnesses, wait_until_current
 pytestmark = pytest.mark.long
 
 DISK = ("etc", "state", "state-witness")
-HEAD_BYTES = 16384
+HEAD_BYTES, LOG_OFFSET = 16384, (64 << 10) + (20 << 20)
+DISCARDED = "only the LUN has this text"
 
 
 @pytest.fixture
@@ -27,6 +28,8 @@ def reverted():
                 run("cp", "-a", "--sparse=always", node.folder / name, node.folder / f"{name}.snapshot")
         start(c)
         wait_until_current(n1, *devices(c))
+        for count in range(12):  # These records lie further along the ring than those of the other history.
+            n1.cli("db", "set", "apps/later", f"Text={DISCARDED * 1000}{count}")
         n1.cli("db", "set", "apps/shop", "Number=2")
         shut_down(c)
         for node in c.nodes:
@@ -137,6 +140,7 @@ def test_only_force_formats_a_late_lun(diverged):
     local(n1, "quorum", "set", *devices(c), "--force")
     wait_until_current(n1, *devices(c))
     assert number(n2) == 3
+    assert DISCARDED.encode() not in c.target.image.read_bytes()[LOG_OFFSET:], "a later start could apply the discarded updates"
 
 
 def test_the_nodes_refuse_to_choose_between_two_histories(reverted):
@@ -150,3 +154,13 @@ def test_the_nodes_refuse_to_choose_between_two_histories(reverted):
     local(n1, "quorum", "rebuild", "--from-witness", "node:n1", "--device", c.target.url)
     start(c)
     assert number(n2) == 3
+
+
+def test_nodes_whose_witnesses_are_empty_name_the_rebuild(reverted):
+    c, n1, n2 = reverted
+    for node in c.nodes:
+        node.witness.lose_file()
+    start_until_refusal(c, "no majority of the witnesses has its data")
+    local(n1, "quorum", "rebuild")
+    start(c)
+    assert number(n2) == 2

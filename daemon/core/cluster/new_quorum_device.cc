@@ -53,15 +53,10 @@ Task<Result<disk::Superblock>> NewQuorumDevice::check_unused(const Tree& tree, c
   bool is_blank = true;
   const std::string zeros(chunk_bytes, '\0');
   for (uint64_t at = 0; at < blank_bytes && is_blank; at += chunk_bytes) {
-    LunOp op;
-    op.kind = LunOp::Kind::read;
-    op.offset_bytes = at;
-    op.size_bytes = chunk_bytes;
-    op.deadline = lun_command_max;
-    auto part = co_await queue_.run(std::move(op));
-    if (!part.ok()) co_return trouble("the new LUN cannot be read", part);
-    if (at == 0) head = decode_superblocks(part.data);
-    is_blank = part.data == zeros;
+    const auto part = co_await read(at, chunk_bytes);
+    if (!part) co_return fail(part.error());
+    if (at == 0) head = decode_superblocks(*part);
+    is_blank = *part == zeros;
   }
   const disk::Superblock& there = head.superblock;
   if (head.valid && there.cluster_id() != now.cluster_id())
@@ -150,6 +145,30 @@ Task<Status> NewQuorumDevice::take(ReservationKey own, bool of_any_epoch) {
   if (*now != own)
     co_return fail(ErrorCode::busy,
                    fmt::format("key {} has taken the reservation of the new LUN", to_string(*now)));
+  co_return Status{};
+}
+
+Task<Result<std::string>> NewQuorumDevice::read(uint64_t offset_bytes, uint64_t size_bytes) {
+  LunOp op;
+  op.kind = LunOp::Kind::read;
+  op.offset_bytes = offset_bytes;
+  op.size_bytes = size_bytes;
+  op.deadline = lun_command_max;
+  auto part = co_await queue_.run(std::move(op));
+  if (!part.ok()) co_return trouble("the new LUN cannot be read", part);
+  co_return std::move(part.data);
+}
+
+Task<Status> NewQuorumDevice::erase_log(const disk::Superblock& superblock) {
+  const uint64_t end = superblock.log_start_bytes() + superblock.log_size_bytes();
+  for (uint64_t at = superblock.log_start_bytes(); at < end; at += chunk_bytes) {
+    const std::string zeros(std::min(chunk_bytes, end - at), '\0');
+    const auto part = co_await read(at, zeros.size());
+    if (!part) co_return fail(part.error());
+    if (*part == zeros) continue;
+    const Status erased = co_await write(at, zeros);
+    if (!erased) co_return erased;
+  }
   co_return Status{};
 }
 

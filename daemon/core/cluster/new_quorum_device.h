@@ -23,9 +23,13 @@ class NewQuorumDevice {
   // replaced only with `of_any_epoch`.
   Task<Status> take(ReservationKey own, bool of_any_epoch = false);
   Task<Status> write(uint64_t offset_bytes, std::string data);
+  // Makes the log ring read as zeros. It writes only where the ring has data.
+  Task<Status> erase_log(const disk::Superblock& superblock);
   Task<Status> write_superblock(const disk::Superblock& superblock);
 
  private:
+  Task<Result<std::string>> read(uint64_t offset_bytes, uint64_t size_bytes);
+
   Task<Result<ReservationKey>> holder();
   Task<Status> simple(LunOp::Kind kind, ReservationKey own = {}, ReservationKey other = {});
 

@@ -303,6 +303,8 @@ Task<Result<disk::Witness>> WitnessChange::format(std::string device, const disk
   if (ok) ok = co_await device_.write(disk_heartbeat_offset_bytes, zeros);
   for (uint64_t slot = 0; ok && slot < 2; ++slot)
     ok = co_await device_.write(own.checkpoint_offset_bytes() + slot * own.checkpoint_size_bytes(), zeros);
+  // After a rollback, records of the same log can be newer than the running history, and reuse its epochs.
+  if (ok && found->log_id() == own.log_id()) ok = co_await device_.erase_log(own);
   if (!ok) co_return fail(ok.error());
   co_return witness;
 }
