@@ -112,8 +112,17 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
     return fmt::format("{}. Check [quorum] in holdfast.toml, or see " HOLDFAST_DOC_DIR
                        "/troubleshooting/start-by-force.md",
                        quorum_.mismatch());
-  if (quorum_.has_witnesses() && !quorum_.reaches())
-    return "no member answers, and this node reaches no majority of the witnesses";
+  if (quorum_.has_witnesses() && !quorum_.reaches()) {
+    const auto& all = quorum_.witnesses().newest().witnesses().current();
+    const auto lost =
+        std::ranges::count_if(all, [&](const auto& member) { return quorum_.witnesses().is_lost(member); });
+    return all.empty() || 2 * lost < all.size()
+               ? "no member answers, and this node reaches no majority of the witnesses"
+               : "no member answers, and no majority of the witnesses has its data. Stop holdfastd on all "
+                 "nodes, "
+                 "and run 'holdfast quorum rebuild'. See " HOLDFAST_DOC_DIR
+                 "/troubleshooting/start-by-force.md";
+  }
   if (!seen || !quorum_.reaches()) return "no member answers, and the quorum is not reachable";
   if (now - seen->read_at > head_fresh_max) return "no member answers; reading the quorum";
   if (!seen->head.valid) return "the quorum LUN holds no valid superblock";
