@@ -256,10 +256,11 @@ void Node::after_step(const core::Event& event, const core::Output& output) {
   if (output.incarnation_ended) stall_watch_.reset();
   if (const auto* heard = std::get_if<core::DatagramReceived>(&event)) {
     const core::Core& core = runtime_.core();
-    gaps_.on_heartbeat(
-        heard->from, heard->incarnation,
-        core.takes_part() && core.membership().view().contains(heard->from, heard->incarnation),
-        heard->received_at);
+    // A node that was paused beyond its lease may not know yet that it was removed.
+    gaps_.on_heartbeat(heard->from, heard->incarnation,
+                       core.takes_part() && uptime_now() < core.membership().lease_until() &&
+                           core.membership().view().contains(heard->from, heard->incarnation),
+                       heard->received_at);
   }
   prober_.set_quick(runtime_.core().wants_quick_probes());
   network_.tickle_acks().after_step(runtime_.core());

@@ -130,6 +130,12 @@ def test_the_check_shows_the_pause_of_a_member_but_not_the_silence_of_a_failed_n
         c.wait_members(c.nodes)
         assert gap_ms(remarks()) < 4000
         n2.signal_service(signal.SIGSTOP)
+        c.wait_members([n1], 30)
+        time.sleep(1)  # The lease of n2 ends too.
+        n2.signal_service(signal.SIGCONT)
+        c.wait_members(c.nodes, 60)
+        assert gap_ms(remarks()) < 4000
+        n2.signal_service(signal.SIGSTOP)
         time.sleep(2.2)
         n2.signal_service(signal.SIGCONT)
         text = remarks()
