@@ -368,8 +368,8 @@ wire::Heartbeat Membership::make_heartbeat(Instant now) const {
     if (witness.answers && witness.id != 0)
       quorum_.witnesses().has_gone_back(witness.id) ? hb.add_rolled_back_witnesses(witness.id)
                                                     : hb.add_witnesses(witness.id);
-  for (int i = 0; is_owner() && i < hb.witnesses_size(); ++i) {
-    const WitnessLatency latency = latency_of(hb.witnesses(i));
+  for (int i = 0; i < hb.witnesses_size(); ++i) {
+    const WitnessLatency latency = measured_by(self_, hb.witnesses(i));
     hb.add_witness_read_us(static_cast<uint32_t>(latency.read.us()));
     hb.add_witness_write_us(static_cast<uint32_t>(latency.write.us()));
   }
@@ -630,15 +630,25 @@ bool Membership::reaches_witness(NodeId member, uint64_t id) const {
   return peer != peers_.end() && is_in(id, peer->second.witnesses);
 }
 
+// Only the owner writes. Any member may have to take over, so the member with the longest path decides.
 WitnessLatency Membership::latency_of(uint64_t witness_id) const {
-  if (view_.owner == self_) {
+  const WitnessLatency owner = measured_by(view_.owner, witness_id);
+  if (owner.read.ns == 0) return owner;
+  Duration detour;
+  for (const NodeId member : view_.set())
+    detour = std::max(detour, measured_by(member, witness_id).read - owner.read);
+  return {owner.read + detour, owner.write + detour};
+}
+
+WitnessLatency Membership::measured_by(NodeId member, uint64_t witness_id) const {
+  if (member == self_) {
     const Witness* own = quorum_.witnesses().find(witness_id);
     if (own == nullptr || !own->answers) return {};
     return {own->queue.reads.median(), own->queue.writes.median()};
   }
-  const auto owner = peers_.find(view_.owner);
-  if (owner == peers_.end()) return {};
-  const PeerInfo& peer = owner->second;
+  const auto found = peers_.find(member);
+  if (found == peers_.end()) return {};
+  const PeerInfo& peer = found->second;
   for (size_t i = 0; i < std::min(peer.witnesses.size(), peer.witness_latencies.size()); ++i)
     if (peer.witnesses[i] == witness_id) return peer.witness_latencies[i];
   return {};

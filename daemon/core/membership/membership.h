@@ -94,7 +94,7 @@ struct PeerInfo {
   NodeSet heard;
   uint64_t disk_epoch = 0, disk_ballot = 0;
   std::vector<uint64_t> witnesses;                // The ids of those that it reaches.
-  std::vector<WitnessLatency> witness_latencies;  // From the quorum owner, in the same order.
+  std::vector<WitnessLatency> witness_latencies;  // In the same order.
   std::vector<uint64_t> rolled_back_witnesses;
   uint64_t quorum_created_ms = 0;
   wire::ReplicaState replica;
@@ -142,7 +142,7 @@ class Membership {
   void move_quorum(NodeId to, Instant now);
   bool reaches_lun(NodeId member) const;  // From its last heartbeat.
   bool reaches_witness(NodeId member, uint64_t id) const;
-  WitnessLatency latency_of(uint64_t witness_id) const;  // As the quorum owner measures it.
+  WitnessLatency latency_of(uint64_t witness_id) const;  // For the member with the longest path.
   // True if any member has seen the witness return with older data.
   bool has_gone_back(uint64_t witness_id) const;
   // Announces that this node is leaving. `resources_ended` may follow later.
@@ -237,6 +237,7 @@ class Membership {
 
   // membership.cc
   Duration longest_lease(Instant now) const;
+  WitnessLatency measured_by(NodeId member, uint64_t witness_id) const;
   static void note_heard(PeerInfo& peer, int network, Instant received_at);
   bool note_peer(PeerInfo& peer, Incarnation incarnation, int network, const wire::Heartbeat& heartbeat,
                  Instant received_at);

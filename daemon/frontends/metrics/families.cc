@@ -120,7 +120,7 @@ void add_quorum(const api::Status& s, Exposition& out) {
     out.add_state({{"witness", witness.device()}}, {"current", "behind", "unreachable", "lost"},
                   witness.state());
   out.gauge("holdfast_witness_latency_seconds",
-            "Time that the quorum owner needs to read or write a witness.");
+            "Time that the farthest member needs to read or write a witness.");
   for (const auto& witness : q.witnesses()) {
     if (witness.write_latency_us() == 0) continue;
     out.add({{"witness", witness.device()}, {"operation", "read"}}, witness.read_latency_us() / 1e6);
