@@ -264,6 +264,11 @@ Status ReplicaFile::replace(const std::vector<std::pair<std::string, std::string
       RETURN_IF_ERROR(set_meta("since" + std::to_string(kind), sequence.value));
   } else {
     RETURN_IF_ERROR(move_history(*known, keys, sequence, wall_time_ms));
+    // A rebuild can go back to before the start of this history.
+    for (const int kind : {configuration, applications}) {
+      HOLDFAST_TRY(const auto since, meta("since" + std::to_string(kind)));
+      if (since > sequence.value) RETURN_IF_ERROR(set_meta("since" + std::to_string(kind), sequence.value));
+    }
   }
   RETURN_IF_ERROR(run("DELETE FROM keys"));
   for (const auto& [path, data] : keys) RETURN_IF_ERROR(put(path, data));
