@@ -355,13 +355,15 @@ bool FailbackRule::could_fail_back(const Group& group, int node) const {
 
 void FailbackRule::observe(bool applies) {
   const Instant now = world_.time().now();
+  for (int node = 1; node <= world_.nodes(); ++node)
+    if (services_.is_up(node)) has_joined_.insert(node);
   std::erase_if(deadlines_, [&](const auto& entry) { return services_.find(entry.first) == nullptr; });
   for (const auto& [name, group] : services_.groups()) {
     const int node = preferred_node(group);
     // Between two observations, the preferred node can return, own the group and lose it again.
     const bool has_just_left = std::exchange(generations_[name], group.generation) != group.generation &&
                                (group.driven_from == node || group.passed_over == node);
-    if (node == 0) {
+    if (node == 0 || !has_joined_.contains(node)) {  // The first join of a node is not a return.
       cancel(name);
     } else if (world_.service(node).core() == nullptr ||
                (services_.is_draining(node) && group.owner == node)) {

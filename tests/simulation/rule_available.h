@@ -109,6 +109,7 @@ class FailbackRule {
   // The groups whose preferred node has been away. A deadline is set while the group could fail back.
   std::map<std::string, std::optional<Instant>> deadlines_;
   std::map<std::string, uint64_t> generations_;  // at the previous observation
+  std::set<int> has_joined_;
 };
 
 }  // namespace holdfast::sim

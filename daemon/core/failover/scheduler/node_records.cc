@@ -62,7 +62,8 @@ void GroupScheduler::count_departures() {
 
 Edit record_returns(const Tree& tree, NodeSet members, NodeSet joined) {
   Edit edit;
-  NodeSet returned;
+  NodeSet returned,
+      newcomers;  // A new server may still lack its configuration, so it attracts no running group.
   for (const NodeId id : members) {
     const std::string path = node_path(id);
     const Tree::Key& key = tree.key(path);
@@ -70,6 +71,7 @@ Edit record_returns(const Tree& tree, NodeSet members, NodeSet joined) {
     edit.require_equal(path, node::Joins, key.get(node::Joins))
         .set(path, node::ReturnedJoins, key.get(node::Joins));
     if (key.find(node::ReturnedJoins) != nullptr || joined.contains(id)) returned.add(id);
+    if (key.get(node::Joins) == 1) newcomers.add(id);
   }
   if (edit.empty()) return edit;
   tree.visit_children("groups", [&](std::string_view child, const Tree::Key& key) {
@@ -79,7 +81,7 @@ Edit record_returns(const Tree& tree, NodeSet members, NodeSet joined) {
     if (key.get(group::Failed) && !returned.empty())
       edit.require_key(path).set(path, group::RetryAwaits, key.get(group::RetryAwaits) | returned.bits());
     const NodeId at{key.number(group::MoveTo, key.get(group::Owner))};
-    failover::set_failback_nodes(tree, name, failover::failback_nodes(tree, name) | returned,
+    failover::set_failback_nodes(tree, name, failover::failback_nodes(tree, name) | (returned - newcomers),
                                  members.contains(at) ? at : NodeId(), &edit);
   });
   return edit;
