@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/stable_id.h"
 #include "base/time/clock.h"
 #include "journal/journal.h"
 #include "model/properties/fields.h"
 #include "model/schema/claims.h"
 #include "model/schema/objects.h"
+#include "model/state/dns_withdrawals.h"
 #include "model/state/facts.h"
 #include "netaddr/names/hosts.h"
 #include "netaddr/names/update.h"
@@ -21,8 +21,6 @@ using core::ChangeNotice;
 
 constexpr Duration dns_timeout = Duration::seconds(10);
 
-// Each value is a record to withdraw: a Registration of one address, with Record, Owner and Since.
-constexpr const char* withdrawals = "cluster/DnsWithdrawals";
 constexpr Duration retry_interval = Duration::seconds(15);
 // Many networks have no reverse zone that accepts updates.
 constexpr uint64_t reverse_retry_ms = 24ULL * 3'600'000;
@@ -139,14 +137,14 @@ void NameKeeper::look(const core::Tree& tree, NodeId self, NodeSet members) {
   });
   store_withdrawals();
   if (running_ > 0) return;
-  for (const auto& [id, value] : tree.key(withdrawals).values) {
+  for (const auto& [id, value] : tree.key(core::dns_withdrawals).values) {
     const NodeId owner{number_in(items(value), "Owner")};
     if (self == (members.contains(owner) ? owner : members.lowest())) try_withdrawal(id, items(value), now);
   }
 }
 
 bool NameKeeper::has_work(const core::Tree& tree) const {
-  return !former_.empty() || !tree.key(withdrawals).values.empty();
+  return !former_.empty() || !tree.key(core::dns_withdrawals).values.empty();
 }
 
 // Every member stores the same entries, so the failure of a node loses nothing.
@@ -154,15 +152,7 @@ void NameKeeper::store_withdrawals() {
   if (former_.empty()) return;
   core::Edit edit;
   for (const auto& [what, owner] : former_)
-    for (const std::string record : {"forward", "reverse"}) {
-      if (record == "reverse" && !what.records.reverse) continue;
-      auto entry = what.to_published();
-      entry.push_back("Record=" + record);
-      const std::string id = stable_id(join(entry));
-      entry.push_back(fmt::format("Owner={}", owner.value));
-      entry.push_back(fmt::format("Since={}", wall_clock_ms()));
-      edit.set(withdrawals, id, entry);
-    }
+    core::add_dns_withdrawals(what.to_published(), owner, wall_clock_ms(), &edit);
   propose_(edit.done(), "DNS records are no longer in use",
            [this, stored = std::exchange(former_, {})](const Status& done) {
              if (!done) former_.insert(former_.end(), stored.begin(), stored.end());
@@ -198,7 +188,7 @@ void NameKeeper::try_withdrawal(const std::string& id, const std::vector<std::st
 void NameKeeper::forget(const std::string& id) {
   retry_at_.erase(id);
   ++running_;
-  propose_(core::Edit().unset(withdrawals, id).done(), "the cleanup of an old DNS record finished",
+  propose_(core::Edit().unset(core::dns_withdrawals, id).done(), "the cleanup of an old DNS record finished",
            [this](const Status&) { --running_; });
 }
 
