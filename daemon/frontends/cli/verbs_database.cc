@@ -169,6 +169,7 @@ void add_checkpoints(CLI::App* root, Registry& r) {
                        checkpoint_restore);
     v->add_option("RESOURCE", o->resource, "Name of the resource")->required();
     v->add_option("VERSION", o->version, "A version from 'holdfast checkpoint list'")->required();
+    v->add_flag("--force", o->force, "Choose the version even if this node cannot read it");
   }
 }
 

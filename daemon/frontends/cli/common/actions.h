@@ -24,7 +24,7 @@ struct ChangeOptions {
   std::vector<std::string> from_file;  // "Name=FILE": what must not stand in the list of processes
   std::string from_template;           // of a group
   uint64_t seconds = 0;                // of a maintenance
-  bool force = false, drain = false, off = false, no_hold = false;
+  bool force = false, drain = false, off = false, no_hold = false, dry_run = false;
 };
 struct ShowOptions {
   std::string object;
@@ -123,6 +123,7 @@ struct CheckpointOptions {
   std::vector<std::string> remove;  // names of saved copies
   uint64_t version = 0;             // 0: the newest
   uint64_t other = 0;               // to compare with; 0: the files of this node
+  bool force = false;
 };
 int checkpoint_add(Context&, const CheckpointOptions&);
 int checkpoint_remove(Context&, const CheckpointOptions&);

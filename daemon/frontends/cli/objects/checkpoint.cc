@@ -8,6 +8,7 @@
 #include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/objects/checkpoint_files.h"
+#include "ops/configuration/file_versions.h"
 #include "ops/session/files.h"
 #include "ops/session/output.h"
 #include "ops/session/read.h"
@@ -109,6 +110,17 @@ int checkpoint_save(Context& c, const CheckpointOptions& o) {
 }
 
 int checkpoint_restore(Context& c, const CheckpointOptions& o) {
+  // The resource could not start with a version that is damaged, or whose key is lost.
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  if (const auto tree = read_database(*client, core::resource_path(o.resource));
+      !o.force && tree && find_version(*tree, o.resource, o.version))
+    if (auto read = read_version(*client, o.resource, o.version); !read) {
+      append_item(read.error().hint, ". ", "If other nodes can read the version, add --force");
+      return report(c, fail(fmt::format("Cannot restore version {} of resource '{}'", o.version, o.resource),
+                            read.error())
+                           .value());
+    }
   api::Command command;
   command.set_verb(api::Command::RESOURCE_RESTORE);
   command.set_object(o.resource);
