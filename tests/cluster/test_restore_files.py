@@ -161,7 +161,7 @@ def lose_and_partly_restore(pair: Cluster, shop: Shop) -> str:
         shop.write(node, "damaged")
     interrupt_restore(n1, backup, shop.name)
     for name in shop.name, "retired":
-        assert stored(n1, f"resources/{name}").get("AwaitsFiles") == 1 and not versions(n1, name) and not pid_of(pair, name)
+        assert stored(n1, f"resources/{name}").get("StartHolds") == ["files"] and not versions(n1, name) and not pid_of(pair, name)
     return backup
 
 
@@ -171,7 +171,7 @@ def test_a_repeated_restore_finishes_an_interrupted_restore(pair, shop):
     wait_for("the program runs", lambda: pid_of(pair, shop.name))
     assert shop.read(pair.node(pair.owner_of(shop.name, n1))) == "good"
     assert versions(n1, "retired") and not pid_of(pair, "retired") and stored(n1, "resources/retired")["PersistentState"] == 0
-    assert not any("AwaitsFiles" in stored(n1, f"resources/{name}") for name in (shop.name, "retired"))
+    assert not any("StartHolds" in stored(n1, f"resources/{name}") for name in (shop.name, "retired"))
 
 
 @pytest.mark.long

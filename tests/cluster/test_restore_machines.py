@@ -55,7 +55,7 @@ def test_a_new_server_keeps_its_fence_device(pair, verb):
         result = n1.cli("--yes", *(["rollback", str(sequence)] if verb == "rollback" else ["backup", "restore", backup]))
     settings = n1.json("db", "get", "cluster")
     assert "n2:plug=new" in settings["FenceOptions"] and "FenceTimeout" not in settings
-    assert "has been replaced" in result.stderr
+    assert "A node has been replaced" in result.stderr
 
 
 def test_a_resource_whose_only_owner_is_omitted_stays_offline(pair):

@@ -336,6 +336,7 @@ void ApiHandler::judge_elsewhere(const ApiRequested& e) {
         api::Response r;
         r.set_sequence(sequence);
         r.set_message(plan.remark);
+        r.mutable_effects()->Add(plan.effects.begin(), plan.effects.end());
         return r;
       });
 }

@@ -11,6 +11,7 @@
 #include "model/configuration/deleted_objects.h"
 #include "model/configuration/expected.h"
 #include "model/properties/fields.h"
+#include "model/relations/parallel.h"
 #include "model/schema/configuration_rules.h"
 
 namespace holdfast::core {
@@ -140,16 +141,29 @@ uint64_t newest_change(const Tree& tree) {
   return newest;
 }
 
-void remark_on_stops(const Tree& before, const Tree& after, const CommandContext& context,
-                     std::string* remark) {
-  const failover::Relations relations(after);
-  if (relations.empty()) return;
-  failover::RelationState state(after, relations, context.members, context.wall_time_ms);
-  for (const auto& group : after.children("groups"))
-    if (const auto& cause = state.stop_cause(group);
-        cause && failover::is_running(before, group, context.members) &&
-        !failover::cannot_be_stopped(after, group, context.members))
-      append_item(*remark, "; ", fmt::format("group '{}' stops, because {}", group, cause->text()));
+ComparedDatabase with_stop_causes(const Tree& tree, const CommandContext& context) {
+  ComparedDatabase out{tree};
+  const failover::Relations relations(tree);
+  if (relations.empty()) return out;
+  failover::RelationState state(tree, relations, context.members, context.wall_time_ms);
+  for (const auto& group : tree.children("groups")) {
+    if (!relations.contains(group)) continue;
+    const std::string defined = failover::is_instance(tree, group) ? failover::definition_name(group) : group;
+    const auto& required = state.conditions().required_down(defined);
+    if (const auto& cause = required && required->kind == failover::Hindrance::Kind::not_wanted
+                                ? required
+                                : state.stop_cause(group))
+      out.stop_causes[group] = cause->text();
+    else if (const std::string other = state.unwanted_neighbour(group); !other.empty())
+      out.stop_causes[group] = fmt::format("its group moves away from group '{}' (PreferApartFrom)", other);
+  }
+  return out;
+}
+
+bool replaces_node(const api::Apply& apply) {
+  return apply.commands_size() == 2 && apply.commands(0).verb() == api::Command::NODE_EVICT &&
+         apply.commands(1).verb() == api::Command::NODE_ADD &&
+         apply.commands(0).object() == apply.commands(1).object();
 }
 
 }  // namespace
@@ -161,6 +175,7 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
   CommandContext context = asked;
   context.stored |= apply.stored();
   context.complete = apply.complete();
+  context.replaces_node = replaces_node(apply);
   CommandPlan out;
   Tree scratch = tree;
   // A newer sequence would hide concurrent updates from KEY_UNCHANGED preconditions.
@@ -208,16 +223,20 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
     return fail(warnings.error().code, "Cannot apply the configuration: " + warnings.error().message, 0,
                 warnings.error().hint);
   if (!warnings->empty()) append_item(out.remark, "; ", *warnings);
-  remark_on_stops(tree, scratch, context, &out.remark);
+  if (apply.only_judge())
+    out.effects =
+        effects_of(with_stop_causes(tree, context), with_stop_causes(scratch, context), context.members);
   for (const auto& name : apply.awaiting_files())
     if (valid_component(name) && scratch.exists(resource_path(name)))
       update.add(Edit().set(resource_path(name), resource::AwaitsFiles, true).done());
   scratch = {};  // The transaction reuses this memory.
   HOLDFAST_TRY(out.transaction, update.transaction());
   forget_deleted_objects(tree, &out.transaction);
-  out.cause =
-      fmt::format("{}, asked by {}", number == 1 ? "a change" : fmt::format("{} changes at once", number),
-                  context.who.empty() ? "an unknown client" : context.who);
+  out.cause = fmt::format("{}, asked by {}",
+                          context.replaces_node ? "replace node '" + apply.commands(0).object() + "'"
+                          : number == 1         ? "a change"
+                                                : fmt::format("{} changes at once", number),
+                          context.who.empty() ? "an unknown client" : context.who);
   if (apply.confirm_s() != 0) RETURN_IF_ERROR(keep_way_back(tree, apply, context, &out.transaction));
   add_expected(tree, now, apply, &out.transaction);
   RETURN_IF_ERROR(tree.check(out.transaction));

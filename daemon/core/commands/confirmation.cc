@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "model/condition/holds.h"
 #include "model/configuration/undo.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
@@ -39,7 +40,8 @@ std::optional<api::Command> offline_before(const Tree& tree, NodeSet members, co
     if (state != ResourceState::offline && state != ResourceState::failed) return offline;
     if (objects::wanted_online(tree, command.object())) return offline;
   }
-  if (command.verb() == C::GROUP_DELETE) {
+  // The resources of a deleted group have their own commands.
+  if (command.verb() == C::GROUP_DELETE && !supports_holds(tree)) {
     offline.set_verb(C::GROUP_OFFLINE);
     if (tree.number(group_path(command.object()), group::PersistentState) != 0) return offline;
   }
@@ -69,6 +71,16 @@ Result<Transaction> plan_stop_for_undo(const Tree& tree, const api::Apply& offli
     after.apply(step, Sequence{1}, Tree::NoticeDetail::nothing);
   RETURN_IF_ERROR(plan_apply(after, undo, context));
   return stop;
+}
+
+// Returns `undo` with the end of the confirmation. The holds go first, because `undo` deletes their resources.
+Transaction forget(const Tree& tree, const Transaction& undo) {
+  Edit edit;
+  end_unconfirmed(tree, &edit);
+  Transaction out = edit.done();
+  out.MergeFrom(undo);
+  out.MergeFrom(Edit().remove(key).done());  // `undo` notes its deletions there
+  return out;
 }
 
 }  // namespace
@@ -132,8 +144,7 @@ void Confirmation::take_back(const Tree::Key& kept) {
   if (stored.commands().empty()) return give_up("the stored undo commands are unreadable");
   const api::Apply back = changes_between(configuration_of(tree), configuration_after_undo(tree, stored));
   const std::string undone = fmt::format("undo the change by {}, which was not confirmed", by);
-  const Transaction forget = Edit().require_key(key).remove(key).done();
-  if (back.commands().empty()) return propose(forget, undone);
+  if (back.commands().empty()) return propose(forget(tree, {}), undone);
   CommandContext context{host_.self(),
                          host_.members(),
                          {},
@@ -141,19 +152,26 @@ void Confirmation::take_back(const Tree::Key& kept) {
                          "the confirmation timeout",
                          [this](NodeId id) { return host_.load_of(id); },
                          true};
+  context.is_undo = true;
   api::Apply offline;
   for (const auto& command : back.commands())
     if (auto first = offline_before(tree, host_.members(), command))
       *offline.add_commands() = std::move(*first);
-  const auto stop = plan_stop_for_undo(tree, offline, back, context);
+  auto stop = plan_stop_for_undo(tree, offline, back, context);
   if (!stop) return report_problem(kept, stop.error().text());
-  if (stop->changes_size() > 0)
+  if (stop->changes_size() > 0) {
+    // A concurrent `confirm` must see the new holds, or prevent them.
+    if (supports_holds(tree))
+      stop->MergeFrom(Edit()
+                          .require_equal(key, unconfirmed::Until, until_ms_)
+                          .set(key, unconfirmed::Stopping, true)
+                          .done());
     return propose(
         *stop, fmt::format("the change of {} was not confirmed: stopping the resources that it added", by));
+  }
   auto plan = plan_apply(tree, back, context);
   if (!plan) return;  // the resources are still stopping
-  plan->transaction.MergeFrom(forget);
-  propose(plan->transaction, undone);
+  propose(forget(tree, plan->transaction), undone);
 }
 
 void Confirmation::report_problem(const Tree::Key& kept, const std::string& problem) {
@@ -165,7 +183,7 @@ void Confirmation::report_problem(const Tree::Key& kept, const std::string& prob
 
 void Confirmation::give_up(const std::string& why) {
   host_.event("CONFIRMATION", "change", "", "kept", why);
-  propose(Edit().remove(key).done(), why);
+  propose(forget(host_.database(), {}), why);
 }
 
 void Confirmation::propose(const Transaction& transaction, std::string cause) {

@@ -15,6 +15,7 @@
 #include "base/ids.h"
 #include "core/failover/placement/situation.h"
 #include "core/waits/wait.h"
+#include "model/configuration/effects.h"
 #include "model/database/tree.h"
 #include "model/state/load.h"
 #include "proto/api.pb.h"
@@ -34,6 +35,8 @@ struct CommandContext {
   // The batch names every change (Apply.complete), so a command changes no other object.
   bool complete = false;
   LiveFacts live = {};
+  bool is_undo = false;        // of an unconfirmed change
+  bool replaces_node = false;  // The next command of the batch adds the evicted node again.
 };
 
 struct CommandPlan {
@@ -46,6 +49,7 @@ struct CommandPlan {
   std::vector<std::string> warnings;  // The risks for services.
   // If this is set, the caller must plan again later, because a standby may yet prove unfit.
   std::string pending_checks;
+  Effects effects;  // of a dry run
 };
 
 // Returns invalid_argument, not_found, already_exists, permission, unsupported, full, or busy if the current

@@ -4,9 +4,11 @@
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "core/failover/placement/node_failures.h"
+#include "model/condition/holds.h"
 #include "model/fencing/fence_device.h"
 #include "model/properties/fields.h"
 #include "model/properties/timing.h"
+#include "model/state/nodes.h"
 #include "model/state/retries.h"
 
 namespace holdfast::core {
@@ -125,12 +127,15 @@ Status Planner::cluster_upgrade() {
   if (common <= now) {
     plan_.remark = fmt::format("the functional level is already {}, the highest that all nodes support", now);
     edit_ = Edit();
-    return {};
+  } else {
+    put("cluster", cluster::FunctionalLevel, common);
+    if (now < level_of_node_failures && common >= level_of_node_failures)
+      seed_node_failures(tree_, context_.wall_time_ms, &edit_);
+    plan_.remark = fmt::format("the functional level is now {} (previously {})", common, now);
   }
-  put("cluster", cluster::FunctionalLevel, common);
-  if (now < level_of_node_failures && common >= level_of_node_failures)
-    seed_node_failures(tree_, context_.wall_time_ms, &edit_);
-  plan_.remark = fmt::format("the functional level is now {} (previously {})", common, now);
+  for (const NodeId node : context_.members)
+    if (const auto old = old_monitor_text(tree_, node); !old.empty())
+      add_remark(old + ". " + old_monitor_remedy);
   return {};
 }
 
@@ -140,7 +145,9 @@ Status Planner::cluster_confirm() {
     return refuse(ErrorCode::not_found, "no change waits for a confirmation",
                   "The change was already confirmed or undone. Check with: holdfast log");
   rely_on("unconfirmed", unconfirmed::Until);
-  edit_.remove("unconfirmed");
+  end_unconfirmed(tree_, &edit_);
+  if (tree_.get("unconfirmed", unconfirmed::Stopping))
+    add_remark("the undo had begun, so the resources that it has stopped start again");
   return {};
 }
 

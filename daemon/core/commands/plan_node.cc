@@ -122,6 +122,7 @@ Status Planner::node_add() {
   }
   if (const api::Property* p = given(node::Description))
     RETURN_IF_ERROR(set_property(Scope::node, {}, key, *p));
+  if (tree_.exists("unconfirmed")) edit_.require_key("unconfirmed").create(deleted_before_undo(key));
   take_former_places(NodeId{id});
   if (last_evictions(tree_).contains(object_)) exclude_from_fencing(object_);
   taken.push_back(object_);
@@ -332,9 +333,11 @@ Status Planner::forget_in_lists(const NodeRecord& node) {
     if (const std::string said = feedback_key(resource, node.id); tree_.exists(said)) edit_.remove(said);
     auto before = tree_.get(key, resource::PossibleOwners), after = without(key, resource::PossibleOwners);
     if (before.size() == after.size() || failover::belongs_to_instance(tree_, resource)) continue;
+    if (after.empty() && context_.replaces_node) continue;
     if (after.empty())
       return refuse(ErrorCode::busy, fmt::format("resource '{}' has no other possible owner", resource),
-                    "Change its PossibleOwners first, or delete it");
+                    "Change its PossibleOwners or delete it. For a new machine, run: holdfast node replace " +
+                        node.name);
     edit_.set(key, resource::PossibleOwners, after);
   }
   return {};

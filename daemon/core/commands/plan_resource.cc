@@ -4,9 +4,11 @@
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "core/failover/placement/policy.h"
+#include "model/condition/holds.h"
 #include "model/lun/store.h"
 #include "model/mirror/mirror.h"
 #include "model/properties/fields.h"
+#include "model/relations/parallel.h"
 #include "model/schema/conflicts.h"
 #include "model/state/disks.h"
 #include "model/state/facts.h"
@@ -176,6 +178,10 @@ Status Planner::set_resource_properties(const std::string& resource, const std::
       RETURN_IF_ERROR(set_dependencies(resource, group, items));
     } else if (p.name() == resource::PossibleOwners) {
       RETURN_IF_ERROR(set_possible_owners(resource, group, items));
+      set_hold(tree_, resource, hold::owner, false, &edit_);
+    } else if (p.name() == resource::StartHolds && creating && context_.stored && supports_holds(tree_)) {
+      std::erase_if(items, [](const auto& item) { return item != hold::files && item != hold::owner; });
+      if (!items.empty()) edit_.set(resource_path(resource), resource::StartHolds, items);
     } else if (p.name() == resource::PersistentState && creating) {
       HOLDFAST_TRY(bool wanted, flag(resource::PersistentState, true));
       edit_.set(resource_path(resource), resource::PersistentState, uint64_t{wanted});
@@ -207,6 +213,7 @@ Status Planner::set_resource_properties(const std::string& resource, const std::
     const auto next = edited(resource_path(resource)).get(resource::CheckpointFiles);
     const auto newest = version_of(tree_, resource, 0);
     forget_removed_paths(tree_, resource, next, &edit_);
+    if (next.empty()) drop(resource_path(resource), resource::FilesOn);
     if (newest &&
         std::ranges::any_of(paths_covered(*newest, paths_of(tree_, resource)), [&](const auto& stored) {
           return std::ranges::none_of(
@@ -416,6 +423,25 @@ void Planner::want_online(const std::string& resource, std::optional<bool> wante
     drop(key, resource::PersistentState);
 }
 
+// `resource online` overrides each hold except that of an undo, which only `confirm` prevents.
+void Planner::override_holds(const std::string& resource) {
+  const std::string key = resource_path(resource);
+  if (has_hold(tree_, resource, hold::undo) ||
+      (failover::belongs_to_instance(tree_, resource) && !is_repeated_))
+    return;
+  rely_on(key, resource::StartHolds);
+  const std::string cause = describe_hold(tree_, resource).cause;
+  // A start on the last owner ends this hold by itself.
+  if (node_with_files(tree_, resource).value !=
+          tree_.get(group_path(tree_.get(key, resource::Group)), group::Owner) ||
+      !context_.members.contains(node_with_files(tree_, resource)))
+    drop(key, resource::FilesOn);
+  else if (!failover::is_held(tree_.key(key)))
+    return;
+  drop(key, resource::StartHolds);
+  if (!cause.empty()) add_remark("Warning: this command has ended a hold: " + cause);
+}
+
 // Returns the highest possible counter of a key on the disk. An offline disk keeps its last key.
 uint64_t Planner::key_counter(const std::string& resource) const {
   const std::string key = resource_path(resource);
@@ -482,6 +508,7 @@ Status Planner::resource_online() {
   for (const auto& name : chain) {
     rely_on(resource_path(name), resource::Group);
     want_online(name, group_wanted ? std::nullopt : std::optional(true));
+    override_holds(name);
     forget_failure(name);
     drop(resource_path(name), resource::RestartRequest);
   }
@@ -500,7 +527,10 @@ Status Planner::resource_offline() {
   RETURN_IF_ERROR(check_can_stop(lookup_.connected_with(object_, false)));
   RETURN_IF_ERROR(check_keeps_a_copy(failover::mirror_of(tree_, object_), {object_}));
   rely_on(key, resource::Group);
-  want_online(object_, false);
+  if (context_.is_undo && supports_holds(tree_))
+    set_hold(tree_, object_, hold::undo, true, &edit_);
+  else
+    want_online(object_, false);
   request_report_if_starting(object_);
   auto dependents = lookup_.dependents_of(object_);
   const auto has_alternative = [&](const std::string& need) {

@@ -5,6 +5,7 @@
 #include "model/configuration/expected.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
+#include "model/state/nodes.h"
 #include "model/time/local_time.h"
 
 namespace holdfast::core {
@@ -238,9 +239,12 @@ Status Planner::check_node_names(std::string_view property, const std::vector<st
   for (size_t i = 0; i < names.size(); ++i) {
     auto node = find_node(tree_, names[i]);
     if (!node || node->name != names[i])
-      return refuse(ErrorCode::not_found,
-                    fmt::format("{} names the unknown node '{}'", std::string(property), names[i]),
-                    "List the nodes with: holdfast node list");
+      return refuse(
+          ErrorCode::not_found,
+          fmt::format("{} names the unknown node '{}'", std::string(property), names[i]),
+          context_.stored
+              ? fmt::format("Rename the node with --node {0}=NEW, or omit it with --node {0}=", names[i])
+              : "List the nodes with: holdfast node list");
     for (size_t k = 0; k < i; ++k)
       if (names[i] == names[k])
         return refuse(ErrorCode::invalid_argument,
@@ -296,6 +300,8 @@ Status Planner::set_property(Scope scope, std::string_view type, const std::stri
     if (known && known->required && display(*value).empty())
       return refuse(ErrorCode::invalid_argument, fmt::format("{} is required and cannot be empty", p.name()));
     put(where, p.name(), std::move(*value));
+    if (const auto old = known ? ignored_by_monitor(tree_, *known) : ""; !old.empty())
+      add_remark(fmt::format("Warning: {}. {}", old, old_monitor_remedy));
   }
   return {};
 }

@@ -140,6 +140,7 @@ class Planner {
   void forget_report(const std::string& resource);
   // Sets the PersistentState of a resource. Without a value, the resource follows its group.
   void want_online(const std::string& resource, std::optional<bool> wanted);
+  void override_holds(const std::string& resource);
   uint64_t key_counter(const std::string& resource) const;
   void continue_keys_above(const std::string& resource, const std::string& group, uint64_t counter);
   void say_that_disk_stays_reserved(const std::string& resource);

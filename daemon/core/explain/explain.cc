@@ -11,6 +11,7 @@
 #include "core/failover/placement/start_hindrance.h"
 #include "core/failover/scheduler/decision.h"
 #include "core/fencing/fencing_status.h"
+#include "model/condition/holds.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "model/relations/parallel.h"
@@ -62,7 +63,9 @@ void say_why_not_online(const ClusterContext& around, const std::string& resourc
   if (!message.empty())
     *because->Add() =
         fmt::format("{} is {} on '{}': {}", name, to_string(state), node_name(tree, group.owner), message);
-  if (!wanted_online(tree, resource)) {
+  if (const HoldText hold = describe_hold(tree, resource); !hold.cause.empty())
+    *because->Add() = hold.cause + ". " + hold.next;
+  if (!wished_online(tree, resource)) {
     const std::string cause =
         key.find(resource::PersistentState) != nullptr
             ? fmt::format("{} was taken offline. Start it with: holdfast resource online {}", name,

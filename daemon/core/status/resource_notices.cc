@@ -4,6 +4,7 @@
 #include "core/failover/placement/node_failures.h"
 #include "model/codes/codes.h"
 #include "model/codes/released_text.h"
+#include "model/condition/holds.h"
 #include "model/health/problem_kinds.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
@@ -44,6 +45,18 @@ void add_resource_notices(const api::ResourceStatus& resource, api::Status* stat
     warn(status, warning::disk_space_low, {.resource = name},
          fmt::format("file system '{}' on {} is low on {} (FreeSpaceWarning)", name, point, low),
          free_space_hint(point, low));
+}
+
+void warn_of_leftovers(const Tree& tree, const std::string& resource, api::Status* status) {
+  const Tree::Key& key = tree.key(resource_path(resource));
+  if (const HoldText hold = describe_hold(tree, resource); !hold.cause.empty())
+    warn(status, warning::resource_held, {.group = key.get(resource::Group), .resource = resource},
+         hold.cause, hold.next);
+  for (const auto& [name, value] : tree.key(parameters_path(resource)).values)
+    if (const Property* known = find_property(Scope::parameter, key.get(resource::Type), name))
+      if (const auto old = ignored_by_monitor(tree, *known); !old.empty())
+        warn(status, warning::property_ignored, {.resource = resource},
+             fmt::format("{} of resource '{}'", old, resource), old_monitor_remedy);
 }
 
 void add_readiness_notes(const Tree& tree, NodeId node, api::Status* status) {

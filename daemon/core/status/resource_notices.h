@@ -21,5 +21,7 @@ bool warn_of_blocked_start(const Tree& tree, NodeSet members, const std::string&
                            const std::vector<std::string>& resources, api::Status* status);
 // Returns the command that ends the maintenance which covers the resource, or an empty string.
 std::string leave_maintenance_command(const Tree& tree, const std::string& resource);
+// Warns of a hold, and of parameters that a monitor of an earlier release ignores.
+void warn_of_leftovers(const Tree& tree, const std::string& resource, api::Status* status);
 
 }  // namespace holdfast::core

@@ -13,6 +13,7 @@
 #include "core/status/resource_notices.h"
 #include "core/status/witness_status.h"
 #include "model/codes/released_text.h"
+#include "model/condition/holds.h"
 #include "model/health/problem_list.h"
 #include "model/lun/store.h"
 #include "model/properties/api_property.h"
@@ -27,6 +28,7 @@
 #include "model/state/facts.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/nodes.h"
 #include "model/state/readiness.h"
 #include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
@@ -189,6 +191,9 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
       for (auto& text : readiness_warnings(tree, node.key, readiness_problems))
         warn(status, warning::node_not_ready, {.node = node.name}, std::move(text));
     if (state != 1) add_readiness_notes(tree, node.id, status);
+    if (const auto old = old_monitor_text(tree, node.id); !old.empty() && state != 1)
+      *status->add_findings() =
+          make_warning(finding::old_monitor, {.node = node.name}, old, old_monitor_remedy);
     if (!enrolled)
       warn(status, warning::node_not_joined, {.node = node.name},
            fmt::format("node '{}' has not joined yet", node.name),
@@ -375,7 +380,8 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
       out->add_published(fmt::format("{}=1", published_name::unreachable));
     }
     out->set_maintenance(is_left_alone(tree, key));
-    out->set_offline_on_purpose(!wanted_online(tree, name));
+    out->set_offline_on_purpose(!wished_online(tree, name));
+    if (!failover::is_instance(tree, group)) warn_of_leftovers(tree, name, status);
     if (!failover::is_parallel(tree, group)) warn_resource(tree, *out, status);
     if (auto unsaved = unsaved_warning(tree, name, generation); !unsaved.empty()) {
       out->set_unsaved_files(true);

@@ -6,6 +6,7 @@
 #include "core/failover/placement/policy.h"
 #include "core/failover/placement/start_hindrance.h"
 #include "core/failover/scheduler/decision.h"
+#include "model/condition/holds.h"
 #include "model/fencing/resets.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
@@ -64,6 +65,10 @@ WaitResult resource_online(const Tree& tree, NodeSet members, const std::string&
                ? reached()
                : failed(fmt::format("resource '{}' has failed in maintenance: {}", name, problem));
   }
+  if (const HoldText hold = describe_hold(tree, name);
+      !hold.cause.empty() &&
+      (failover::is_held(tree.key(key)) || !members.contains(node_with_files(tree, name))))
+    return failed(hold.cause + ". " + hold.next);
   if (!wanted_online(tree, name))
     return failed(fmt::format("resource '{}' was taken offline by another command", name));
   std::string group = tree.get(key, resource::Group);
@@ -121,7 +126,7 @@ WaitResult group_online(const Tree& tree, NodeSet members, const std::string& na
     return failed(fmt::format("group '{}' cannot start: {}", name, cause->text()));
   auto out = reached();
   for (const auto& resource : tree.resources_of(name)) {
-    if (!wanted_online(tree, resource) || failover::is_missing_half(tree, resource)) continue;
+    if (!wished_online(tree, resource) || failover::is_missing_half(tree, resource)) continue;
     auto verdict = resource_online(tree, members, resource);
     // A dependent of a permanently failed resource would stay pending forever.
     if (verdict.kind == WaitResult::Kind::failed) return verdict;

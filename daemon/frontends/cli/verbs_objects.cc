@@ -230,6 +230,7 @@ void add_resource_verbs(CLI::App* root, Registry& r) {
              "set web-fs MountOptions=noatime    takes effect at the next start",
              &o, resource_set);
   v->add_flag("--force", o->force, "Change a disk even if a running mirror uses it");
+  v->add_flag("--dry-run", o->dry_run, "Validate the change and show its effects, but do not make it");
   add_properties(v, o, true);
   v = change(r, resource, "online", "Start a resource and its dependencies",
              "  holdfast resource online web-app", &o, resource_online);

@@ -120,8 +120,9 @@ Status tie_to_stored_values(client::Client& client, const std::string& seen, Com
   return {};
 }
 
-Json result_json(api::Apply changes, const api::Response& response,
-                 const std::vector<std::string>& warnings) {
+Json result_json(api::Apply changes, const api::Response& response, std::vector<std::string> warnings) {
+  for (const auto& effect : response.effects())
+    if (effect.kind() == core::effect::stops) warnings.push_back(effect.text());
   Json steps = Json::array();
   for (auto& command : *changes.mutable_commands()) {
     core::hide_secrets(&command);
@@ -185,11 +186,12 @@ Result<Json> roll_back(client::Client& client, uint64_t sequence, bool redacted,
                        const std::optional<std::vector<std::string>>& seen, bool dry_run) {
   api::Apply shown;
   std::string warning;
+  core::Effects effects;
   bool differs = false;
   HOLDFAST_TRY(const auto response,
                ops::read_then_write(client, "", [&](const core::Tree& present) -> Result<api::Response> {
                  HOLDFAST_TRY(const auto changes,
-                              ops::plan_rollback(client, present, sequence, {}, &warning));
+                              ops::plan_rollback(client, present, sequence, {}, &warning, &effects));
                  shown = changes;
                  if (redacted)
                    for (auto& command : *shown.mutable_commands()) core::hide_secrets(&command);
@@ -200,7 +202,10 @@ Result<Json> roll_back(client::Client& client, uint64_t sequence, bool redacted,
                  return differs ? api::Response() : ops::submit_changes(client, changes, dry_run);
                }));
   if (differs) return changed_meanwhile("the configuration");
-  Json result = ops::changes_json(shown, response.sequence());
+  effects.insert(effects.begin(), response.effects().begin(), response.effects().end());
+  for (const auto& effect : effects)
+    if (effect.kind() != core::effect::starts) append_item(warning, "; ", effect.text());
+  Json result = ops::changes_json(shown, response.sequence(), effects);
   if (!warning.empty()) result["warning"] = warning;
   return result;
 }

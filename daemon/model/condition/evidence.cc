@@ -54,7 +54,7 @@ GroupVersion version_of_group(const Tree& tree, const std::string& group) {
     const Tree::Key& values = tree.key(resource_path(name));
     checksum.add(name);
     checksum.add(values, {resource::Type, resource::Dependencies, resource::PossibleOwners,
-                          resource::PersistentState, resource::CheckpointFiles});
+                          resource::PersistentState, resource::StartHolds, resource::CheckpointFiles});
     checksum.add(tree.exists(resource_path(name) + "/Checkpoints") ? "has files" : "");
     for (const auto& [parameter, value] : tree.key(parameters_path(name)).values) {
       checksum.add(parameter);

@@ -25,7 +25,7 @@ std::vector<std::string> wanted_resources(const Tree& tree, const GroupFacts& gr
   std::set<std::string> found;
   std::vector<std::string> ordered;
   for (const size_t i : graph.providers_first)
-    if (tree.number(resource_path(names[i]), resource::PersistentState, group.persistent ? 1 : 0) != 0 &&
+    if (is_switched_on(tree.key(resource_path(names[i])), group.persistent) &&
         are_needs_met(tree, names[i], found))
       found.insert(ordered.emplace_back(names[i]));
   return ordered;

@@ -1,14 +1,10 @@
 #include "model/configuration/backup.h"
 
-#include <algorithm>
-#include <array>
-
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
 #include "model/schema/schema.h"
-#include "model/state/nodes.h"
 
 namespace holdfast::core {
 namespace {
@@ -17,8 +13,6 @@ constexpr char backup_magic[] = "HFBACKUP";  // 8 bytes
 constexpr uint16_t format_without_files = 1, format_with_files = 2;
 constexpr size_t backup_header_bytes =
     24;  // backup_magic 8 | version 2 | zero 2 | CRC-32C of the payload 4 | its length 8
-
-constexpr std::array fence_settings{cluster::FenceAgents, cluster::FenceOptions, cluster::FenceSecrets};
 
 std::string group_of(const Settings& resource) {
   auto it = resource.find(resource::Group.name);
@@ -80,70 +74,6 @@ Result<disk::Backup> decode_backup(const std::string& bytes) {
           0, "Use another copy. Each node keeps daily backups in /var/backups/holdfast");
   }
   return backup;
-}
-
-std::vector<std::string> rename_nodes(const NodeNames& names, const Tree& present,
-                                      Configuration* configuration) {
-  // Each item is a node name, or starts with "NODE:". Returns true if the last item was removed.
-  const auto rename = [&](Settings& settings, std::string_view property) {
-    auto it = settings.find(property);
-    if (it == settings.end() || it->second.list().items().empty()) return false;
-    std::vector<std::string> out;
-    for (const auto& item : it->second.list().items()) {
-      auto other = names.find(item.substr(0, item.find(':')));
-      if (other == names.end())
-        out.push_back(item);
-      else if (!other->second.empty())
-        out.push_back(other->second + item.substr(other->first.size()));
-    }
-    it->second = list_value(out);
-    return out.empty();
-  };
-  for (const auto& field : fence_settings) rename(configuration->cluster, field);
-  for (auto& [name, group] : configuration->groups) rename(group, group::PreferredOwners);
-  std::vector<std::string> warnings;
-  for (auto& [name, resource] : configuration->resources) {
-    if (!rename(resource, resource::PossibleOwners)) continue;
-    // An empty list allows every node.
-    const std::string key = resource_path(name);
-    resource[std::string(resource::PossibleOwners.name)] =
-        list_value(present.get(key, resource::PossibleOwners));
-    resource[std::string(resource::PersistentState.name)] = number_value(0);
-    warnings.push_back(fmt::format("All possible owners of resource '{}' are omitted. The resource {}", name,
-                                   present.exists(key)
-                                       ? "keeps its present PossibleOwners"
-                                       : "stays offline. Set its PossibleOwners before you start it"));
-  }
-  return warnings;
-}
-
-void copy_fence_settings(const Tree& present, Settings* cluster) {
-  for (const auto& field : fence_settings) {
-    cluster->erase(std::string(field.name));
-    if (const auto items = present.get("cluster", field); !items.empty())
-      cluster->emplace(field.name, list_value(items));
-  }
-}
-
-std::string keep_fence_settings(const Tree& then, const NodeNames& names, const Tree& present,
-                                Settings* cluster) {
-  const auto differs = [&](const ListField& field) {
-    return then.get("cluster", field) != present.get("cluster", field);
-  };
-  if (std::ranges::none_of(fence_settings, differs)) return {};
-  if (then.get("cluster", cluster::Id) != present.get("cluster", cluster::Id))
-    return "The fence settings come from another cluster. Check that FenceOptions addresses the present "
-           "machines";
-  for (const auto& node : all_nodes(then)) {
-    const auto renamed = names.find(node.name);
-    const NodeId successor = node_named(present, renamed == names.end() ? node.name : renamed->second);
-    if (successor.is_none() || successor == node.id) continue;
-    copy_fence_settings(present, cluster);
-    return fmt::format(
-        "Node '{}' has been replaced, so FenceAgents, FenceOptions and FenceSecrets stay as they are",
-        node.name);
-  }
-  return {};
 }
 
 Result<Configuration> with_group_of(const Configuration& then, const std::string& group,

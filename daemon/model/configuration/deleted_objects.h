@@ -22,4 +22,10 @@ inline std::string deleted_before_undo(const std::string& key) {
 // that it deletes.
 void forget_deleted_objects(const Tree& tree, Transaction* transaction);
 
+// The DNS records that holdfastd must withdraw. Each is the Published list of a network name with one address, and Record, Owner and Since.
+inline constexpr const char* dns_withdrawals = "cluster/DnsWithdrawals";
+
+// Adds the records of each address in `published`. `owner` tries first, if it is a member.
+void add_dns_withdrawals(std::vector<std::string> published, NodeId owner, uint64_t wall_ms, Edit* edit);
+
 }  // namespace holdfast::core

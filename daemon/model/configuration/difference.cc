@@ -190,7 +190,7 @@ class Difference {
       if (const auto rest = remaining_needs_.find(name); rest != remaining_needs_.end())
         before[std::string(resource::Dependencies.name)] = list_value(rest->second);
       change(command(C::RESOURCE_SET, name), before, to_.resources.at(name),
-             {resource::Group, resource::Type, resource::PersistentState}, &out_);
+             {resource::Group, resource::Type, resource::PersistentState, resource::StartHolds}, &out_);
     }
   }
 

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
-#include "model/configuration/backup.h"
+#include "model/condition/holds.h"
+#include "model/configuration/deleted_objects.h"
+#include "model/configuration/machines.h"
 #include "model/database/paths.h"
 #include "model/fencing/resets.h"
 #include "model/lun/lineage.h"
@@ -12,6 +14,7 @@
 #include "model/quorum/witnesses.h"
 #include "model/relations/parallel.h"
 #include "model/schema/configuration_rules.h"
+#include "model/schema/objects.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/nodes.h"
@@ -33,25 +36,45 @@ void replace_subtree(const Tree& from, const std::string& root, Edit* edit) {
   });
 }
 
-Transaction copy_membership(const Tree& tree, const Tree& from, std::vector<std::string>* notes) {
+Transaction copy_membership(const Tree& from) {
   Edit edit;
   for (const char* root : {"nodes", "revoked"}) {
     replace_subtree(from, root, &edit);
     edit.create(root);
   }
   replace_subtree(from, "patch", &edit);  // The record of `cluster patch` belongs to the paused nodes.
-  std::vector<std::string_view> copied{cluster::NextNode, cluster::NextAuthority, cluster::FunctionalLevel};
-  Settings kept;
-  if (auto note = keep_fence_settings(tree, {}, from, &kept); !note.empty()) {
-    notes->push_back(std::move(note));
-    copied.insert(copied.end(), {cluster::FenceAgents, cluster::FenceOptions, cluster::FenceSecrets});
-  }
-  for (const auto name : copied) {
+  for (const auto name : Names{cluster::NextNode, cluster::NextAuthority, cluster::FunctionalLevel}) {
     if (const Value* value = from.find_value("cluster", name))
       edit.set("cluster", name, *value);
     else
       edit.unset("cluster", name);
   }
+  return edit.done();
+}
+
+// The keys that can have Maintenance.
+std::vector<std::string> object_keys(const Tree& tree) {
+  std::vector<std::string> keys{"cluster"};
+  for (const auto& name : tree.children("groups")) keys.push_back(group_path(name));
+  for (const auto& name : tree.children("resources")) keys.push_back(resource_path(name));
+  return keys;
+}
+
+// Maintenance and DNS records describe the present, and not the configuration.
+Transaction copy_present_state(const Tree& tree, const Tree& replica) {
+  Edit edit;
+  for (const auto& key : object_keys(tree))
+    if (replica.get(key, cluster::Maintenance))
+      edit.set(key, cluster::Maintenance, true);
+    else
+      edit.unset(key, cluster::Maintenance);
+  replace_subtree(replica, dns_withdrawals, &edit);
+  for (const auto& name : failover::resources_with(replica, resource::Type, network_name::type_name))
+    if (const auto published = replica.get(resource_path(name), resource::Published);
+        published != tree.get(resource_path(name), resource::Published))
+      add_dns_withdrawals(published, NodeId(), 0, &edit);
+  // The administrator has chosen this state, so an old timeout must not undo a part of it.
+  end_unconfirmed(tree, &edit);
   return edit.done();
 }
 
@@ -101,45 +124,26 @@ Transaction keep_running_resources(const Tree& tree, const Tree& replica) {
   return edit.done();
 }
 
-std::vector<std::string> existing_nodes(const Tree& tree, std::vector<std::string> names) {
-  std::erase_if(names, [&](const std::string& name) { return node_named(tree, name).is_none(); });
-  return names;
-}
-
-Transaction forget_evicted_nodes(const Tree& tree, const Tree& replica, NodeId self,
-                                 std::vector<std::string>* notes) {
+Transaction forget_evicted_nodes(const Tree& tree, const Configuration& fitted) {
   Edit edit;
+  const auto copy = [&](const std::string& key, const Settings& settings, const Names& names) {
+    for (const auto name : names)
+      if (const auto setting = settings.find(name); setting != settings.end())
+        edit.set(key, name, setting->second);
+  };
+  copy("cluster", fitted.cluster, {cluster::FenceAgents, cluster::FenceOptions, cluster::FenceSecrets});
+  for (const auto& [name, settings] : fitted.groups)
+    copy(group_path(name), settings, {group::PreferredOwners});
+  for (const auto& [name, settings] : fitted.resources)
+    copy(resource_path(name), settings,
+         {resource::PossibleOwners, resource::PersistentState, resource::StartHolds});
   tree.visit_children("groups", [&](std::string_view name, const Tree::Key& key) {
-    const std::string path = group_path(name);
-    if (failover::is_instance(tree, name)) {
-      if (!tree.exists(node_path(NodeId{key.get(group::Owner)})))
-        failover::remove_instance(tree, name, &edit);
-      return;
-    }
-    if (key.find(group::PreferredOwners) != nullptr)
-      edit.set(path, group::PreferredOwners, existing_nodes(tree, key.get(group::PreferredOwners)));
-    if (const NodeId owner{key.get(group::Owner)}; !owner.is_none() && !tree.exists(node_path(owner)))
-      edit.unset(path, group::Owner).set(path, group::PreviousOwner, owner.value);
-  });
-  tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
-    if (key.get(resource::PossibleOwners).empty() || failover::belongs_to_instance(tree, name)) return;
-    const std::string path = resource_path(name);
-    auto owners = existing_nodes(tree, key.get(resource::PossibleOwners));
-    // An empty list would allow every node.
-    if (owners.empty()) {
-      const std::string lost = "All possible owners of resource '" + std::string(name) + "' were evicted. ";
-      owners = replica.get(path, resource::PossibleOwners);
-      if (owners.empty()) {
-        owners = {node_name(tree, self)};
-        edit.set(path, resource::PersistentState, false);
-        notes->push_back(
-            fmt::format("{}The resource stays offline, with PossibleOwners={}", lost, owners.front()));
-      } else {
-        notes->push_back(
-            fmt::format("{}The resource keeps PossibleOwners={}", lost, display(list_value(owners))));
-      }
-    }
-    edit.set(path, resource::PossibleOwners, owners);
+    const NodeId owner{key.get(group::Owner)};
+    if (owner.is_none() || tree.exists(node_path(owner))) return;
+    if (failover::is_instance(tree, name))
+      failover::remove_instance(tree, name, &edit);
+    else
+      edit.unset(group_path(name), group::Owner).set(group_path(name), group::PreviousOwner, owner.value);
   });
   return edit.done();
 }
@@ -155,15 +159,21 @@ Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const dis
     RETURN_IF_ERROR(current.load(replica->tree()));
     if (!force) RETURN_IF_ERROR(check_running_resources(tree, current));
     const Sequence now{source.sequence()};
-    tree.apply(copy_membership(tree, current, notes), now, Tree::NoticeDetail::nothing);
+    Configuration fitted = configuration_of(tree);
+    std::ranges::move(fit_to_machines(&fitted, tree, current), std::back_inserter(*notes));
+    tree.apply(copy_membership(current), now, Tree::NoticeDetail::nothing);
     tree.apply(keep_running_resources(tree, current), now, Tree::NoticeDetail::nothing);
-    // The administrator has chosen this state, so an old timeout must not undo a part of it.
-    tree.apply(Edit().remove("unconfirmed").done(), now, Tree::NoticeDetail::nothing);
-    tree.apply(forget_evicted_nodes(tree, current, self, notes), now, Tree::NoticeDetail::nothing);
+    tree.apply(copy_present_state(tree, current), now, Tree::NoticeDetail::nothing);
+    tree.apply(forget_evicted_nodes(tree, fitted), now, Tree::NoticeDetail::nothing);
     if (const auto checked = check_configuration(current, tree, /*stored=*/true); !checked)
       notes->push_back(
           fmt::format("The backup does not fit the present cluster: {}", checked.error().text()));
     *source.mutable_tree() = tree.to_proto();
+  } else if (replica == nullptr || is_newer_state(source, *replica)) {
+    auto keys = object_keys(tree);
+    std::erase_if(keys, [&](const auto& key) { return !tree.get(key, cluster::Maintenance); });
+    if (!keys.empty())
+      notes->push_back("This node has no newer replica, so these stay in maintenance: " + join(keys));
   }
   if (!tree.exists(node_path(self)))
     return fail(
@@ -172,6 +182,23 @@ Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const dis
                     self.value),
         0, "Run the command on a member, or use a newer backup");
   return source;
+}
+
+void await_last_owners(const std::vector<std::string>& resources, const Tree& replica, Sequence now,
+                       Tree* tree) {
+  if (!supports_holds(*tree)) return;
+  Edit edit;
+  for (const auto& name : resources) {
+    const std::string key = resource_path(name);
+    const Tree& newest = replica.exists(key) ? replica : *tree;
+    const auto version = version_of(newest, name, 0);
+    // The group of a stopped resource may have moved since its last run.
+    const NodeId owner = version && !version->restored && !objects::wanted_online(newest, name)
+                             ? version->node
+                             : failover::read_group(newest, newest.get(key, resource::Group)).last_owner();
+    if (!owner.is_none() && !paths_of(*tree, name).empty()) edit.set(key, resource::FilesOn, owner.value);
+  }
+  tree->apply(edit.done(), now, Tree::NoticeDetail::nothing);
 }
 
 uint64_t highest_key_counter(const Tree& tree) {

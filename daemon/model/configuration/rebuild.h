@@ -7,10 +7,14 @@
 namespace holdfast::core {
 
 // Returns `source` with the facts about machines from `replica`, if that is newer: nodes, revoked certificates,
-// the functional level, and resources that may still run. `replica` may be null. Adds warnings to `notes`.
+// the functional level, maintenance, DNS records, and resources that may still run. `replica` may be null. Adds warnings to `notes`.
 // Fails if `self` would not be a member. Without `force`, also fails if `source` lacks such a resource.
 Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const disk::Checkpoint* replica,
                                               NodeId self, bool force, std::vector<std::string>* notes);
+
+// Lets these resources, whose stored files are lost, start only on their last owners. `replica` may be empty.
+void await_last_owners(const std::vector<std::string>& resources, const Tree& replica, Sequence now,
+                       Tree* tree);
 
 // Returns the highest counter that the database has used in the reservation key of a data disk.
 uint64_t highest_key_counter(const Tree& tree);

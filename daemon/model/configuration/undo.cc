@@ -4,11 +4,10 @@
 #include <functional>
 #include <set>
 
-#include "model/configuration/backup.h"
 #include "model/configuration/deleted_objects.h"
+#include "model/configuration/machines.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
-#include "model/state/nodes.h"
 
 namespace holdfast::core {
 namespace {
@@ -103,16 +102,11 @@ Configuration configuration_after_undo(const Tree& tree, const api::Apply& undo)
       return filter.is_lost(resource_path(other)) &&
              (provider == wanted.resources.end() || group_in(provider->second) != own);
     });
-  // The earlier fence settings may describe a machine that has been replaced.
-  if (tree.exists(deleted_before_undo("nodes"))) copy_fence_settings(tree, &wanted.cluster);
-  const auto is_evicted = [&](const std::string& node) { return node_named(tree, node).is_none(); };
-  for (auto& [name, settings] : wanted.groups) remove_names(group::PreferredOwners, &settings, is_evicted);
-  // An empty list would allow every node.
-  for (auto& [name, settings] : wanted.resources)
-    if (const auto owners = settings.find(resource::PossibleOwners.name);
-        owners != settings.end() &&
-        !std::all_of(owners->second.list().items().begin(), owners->second.list().items().end(), is_evicted))
-      remove_names(resource::PossibleOwners, &settings, is_evicted);
+  // Only the machines of the change matter, and an eviction or addition since then has left a note.
+  Tree other_machines;
+  other_machines.apply(Edit().set("cluster", cluster::Id, tree.get("cluster", cluster::Id)).done(),
+                       Sequence{1});
+  fit_to_machines(&wanted, tree.exists(deleted_before_undo("nodes")) ? other_machines : tree, tree);
   return wanted;
 }
 

@@ -161,16 +161,16 @@ class Assessor {
         wait != nullptr && blocker == nullptr && waits_without_cause())
       return failing != nullptr ? down(failing) : Assessment{ServiceState::changing, wait};
     if (group_.state_text() == "Offline")
-      return down(first_of(
-          {blocker, own(warning::new_resource_failed), stopped_provider(), own(warning::group_offline)}));
+      return down(first_of({blocker, own(warning::resource_held), own(warning::new_resource_failed),
+                            stopped_provider(), own(warning::group_offline)}));
     // A mirror keeps its group online without one of its disks.
     if (group_.state_text() == "Online" || std::ranges::none_of(service_.resources, is_missing))
       return failing != nullptr ? std::optional(down(failing)) : std::nullopt;
     if (HealthProblem* added = own(warning::new_resource_failed);
         added != nullptr && std::ranges::any_of(service_.resources, serves_clients))
       return failing != nullptr ? down(failing) : unprotected(added, "");
-    return down(first_of(
-        {blocker, own(warning::new_resource_failed), stopped_provider(), own(warning::group_partly_online)}));
+    return down(first_of({blocker, own(warning::resource_held), own(warning::new_resource_failed),
+                          stopped_provider(), own(warning::group_partly_online)}));
   }
 
   bool is_changing() const { return group_.state_text() == "Pending" || !group_.moving_to().empty(); }

@@ -217,6 +217,8 @@ void add_version(const Tree& tree, const std::string& resource, FileVersion vers
       .set(key, checkpoint::Time, version.wall_time_ms)
       .set(key, checkpoint::Files, uint64_t{version.files})
       .set(key, checkpoint::Paths, version.paths);
+  if (tree.get(resource_path(resource), resource::FilesOn) != 0)
+    edit->unset(resource_path(resource), resource::FilesOn);
   if (version.restored) edit->set(key, checkpoint::Restored, true);
   while (!known.empty() && known.size() + 1 > std::max<uint64_t>(keep, 1)) {
     edit->remove(root + "/" + std::to_string(known.front().number));

@@ -56,6 +56,9 @@ inline constexpr NumberField AuthorityStep{"AuthorityStep"}, BackupTime{"BackupT
 inline constexpr NumberField JoinedAs{"JoinedAs"}, ReturnedJoins{"ReturnedJoins"};
 // Set by the `network` commands. The node then takes its own addresses from the database.
 inline constexpr FlagField FollowsAddresses{"FollowsAddresses"};
+// See model/state/nodes.h.
+inline constexpr TextField OldMonitor{"OldMonitor"};
+inline constexpr NumberField OldMonitorLevel{"OldMonitorLevel"};
 inline constexpr TextField BackupProblem{"BackupProblem"};
 inline constexpr FlagField Draining{"Draining"}, Stopping{"Stopping"}, HasAuthorityKey{"HasAuthorityKey"};
 // Hash of the used token and its certificate request. It lets an interrupted `cluster join` ask again.
@@ -165,7 +168,10 @@ inline constexpr TextField Chosen{"Chosen"};
 // See model/mirror/mirror.h.
 inline constexpr TextField SurvivorRequest{"SurvivorRequest"};
 inline constexpr NumberField SurvivorRequestedAt{"SurvivorRequestedAt"};
-// `backup restore` keeps the resource offline until its files are stored.
+// See model/condition/holds.h.
+inline constexpr ListField StartHolds{"StartHolds"};
+inline constexpr NumberField FilesOn{"FilesOn"};
+// Below the level of holds, `backup restore` sets this and PersistentState=0 until the files are stored.
 inline constexpr FlagField AwaitsFiles{"AwaitsFiles"};
 }  // namespace resource
 
@@ -189,6 +195,7 @@ inline constexpr FlagField Restored{"Restored"};
 
 namespace unconfirmed {
 inline constexpr NumberField Until{"Until"};
+inline constexpr FlagField Stopping{"Stopping"};
 inline constexpr TextField By{"By"}, Problem{"Problem"};
 }  // namespace unconfirmed
 

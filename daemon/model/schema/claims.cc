@@ -65,7 +65,7 @@ bool may_be_running(const Tree& tree, const std::string& resource) {
   const Tree::Key& group = tree.key(group_path(key.get(resource::Group)));
   const ResourceState state = resource_state(tree, resource);
   if (state != ResourceState::offline && state != ResourceState::failed) return true;
-  const bool wanted = key.number(resource::PersistentState, group.number(group::PersistentState)) != 0;
+  const bool wanted = is_switched_on(key, group.number(group::PersistentState) != 0);
   return (wanted && !is_kept_down(tree, read_group(tree, key.get(resource::Group)), resource)) ||
          !read_left(tree, resource).empty();
 }

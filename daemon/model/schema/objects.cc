@@ -66,6 +66,10 @@ std::optional<NodeRecord> find_node(const Tree& tree, std::string_view name_or_i
 }
 
 bool wanted_online(const Tree& tree, std::string_view resource) {
+  return wished_online(tree, resource) && !failover::is_held(tree.key(resource_path(resource)));
+}
+
+bool wished_online(const Tree& tree, std::string_view resource) {
   std::string key = resource_path(resource);
   return tree.number(key, resource::PersistentState,
                      tree.number(group_path(tree.get(key, resource::Group)), group::PersistentState)) != 0;

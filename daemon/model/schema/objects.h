@@ -33,6 +33,8 @@ inline GroupState effective_group_state(const Tree& tree, NodeSet members, std::
   return derive_group_state(tree, group, members);
 }
 // Returns the PersistentState of the resource, or of its group if the resource has none.
+bool wished_online(const Tree& tree, std::string_view resource);
+// Like wished_online(), but false during a hold.
 bool wanted_online(const Tree& tree, std::string_view resource);
 
 // Nodes that may own the group: the intersection of its resources' PossibleOwners.

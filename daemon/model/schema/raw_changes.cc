@@ -45,6 +45,8 @@ bool is_node_state(std::string_view name) {
                           MaintenanceChanges,
                           Protection,
                           ProtectionCodes,
+                          OldMonitor,
+                          OldMonitorLevel,
                           FollowsAddresses,
                           Unreachable,
                           ReadinessProblems,

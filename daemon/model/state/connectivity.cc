@@ -45,7 +45,7 @@ ConnectivityChecks connectivity_checks(const Tree& tree, NodeId node) {
       continue;
     for (const auto& member : resources) {
       const Tree::Key& values = tree.key(resource_path(member));
-      if (values.number(resource::PersistentState, key.number(group::PersistentState)) == 0) continue;
+      if (!failover::is_switched_on(values, key.number(group::PersistentState) != 0)) continue;
       is_wanted = true;
       if (values.get(resource::Type) == ip_address::type_name) add_address_check(tree, name, member, &checks);
     }

@@ -47,6 +47,7 @@ ResourceFacts read_resource(const Tree& tree, const std::string& resource) {
   for (const auto& dependency : dependencies) facts.needs.push_back(alternatives(dependency));
   facts.dependencies = providers_named(dependencies);
   if (key.find(resource::PersistentState)) facts.persistent = key.get(resource::PersistentState);
+  if (is_held(key)) facts.persistent = false;
   facts.maintenance = key.get(resource::Maintenance);
   facts.restart_action = static_cast<RestartAction>(key.get(resource::RestartAction));
   facts.restart_threshold = key.get(resource::RestartThreshold);

@@ -27,7 +27,7 @@ struct ResourceFacts {
   std::vector<std::vector<std::string>> needs;  // one resource of each inner list must be online
   std::vector<std::string> dependencies;        // all resources in `needs`
   std::string other_half;                       // of its mirror; see pair_mirror_halves()
-  std::optional<bool> persistent;               // inherited from the group if absent
+  std::optional<bool> persistent;               // inherited from the group if absent; false during a hold
   bool maintenance = false;
   uint64_t restart_request = 0;  // see supervised.h
   uint64_t key_offset = 0;       // added to the group's generation in the keys of its disk
@@ -79,6 +79,15 @@ struct GroupFacts {
 std::vector<std::string> alternatives(std::string_view dependency);
 // Returns all resources in Dependencies, including alternatives.
 std::vector<std::string> providers_named(const std::vector<std::string>& dependencies);
+
+// True if a hold keeps the resource offline (holds.h).
+inline bool is_held(const Tree::Key& resource) {
+  return resource.find(resource::StartHolds) != nullptr;
+}
+// True if the resource is set to run, by itself or with its group, and has no hold.
+inline bool is_switched_on(const Tree::Key& resource, bool with_group) {
+  return resource.number(resource::PersistentState, with_group ? 1 : 0) != 0 && !is_held(resource);
+}
 
 ResourceFacts read_resource(const Tree& tree, const std::string& resource);
 GroupFacts read_group(const Tree& tree, const std::string& group);

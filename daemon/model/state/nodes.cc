@@ -64,4 +64,18 @@ std::string address_on(const Tree& tree, NodeId id, std::string_view network) {
   return {};
 }
 
+std::string old_monitor_text(const Tree& tree, NodeId node) {
+  const std::string software = tree.get(node_path(node), node::OldMonitor);
+  if (software.empty()) return {};
+  return fmt::format("node '{}' still runs a resource monitor of {}", node_name(tree, node), software);
+}
+
+std::string ignored_by_monitor(const Tree& tree, const Property& property) {
+  if (property.scope != Scope::parameter || property.since == 0) return {};
+  for (const NodeId node : node_ids(tree))
+    if (tree.number(node_path(node), node::OldMonitorLevel, UINT64_MAX) < property.since)
+      return fmt::format("{}, which ignores {}", old_monitor_text(tree, node), property.name);
+  return {};
+}
+
 }  // namespace holdfast::core

@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "model/database/paths.h"
 #include "model/database/tree.h"
+#include "model/properties/property.h"
 
 namespace holdfast::core {
 
@@ -43,5 +44,13 @@ struct NodeAddress {
 std::vector<NodeAddress> addresses_of(const Tree& tree, NodeId id);
 // Returns an empty string if the node has no address on the network.
 std::string address_on(const Tree& tree, NodeId id, std::string_view network);
+
+// A resource monitor that outlives an upgrade in node maintenance keeps the plug-ins of its release.
+// Returns a sentence about the old monitor of the node, or an empty string.
+std::string old_monitor_text(const Tree& tree, NodeId node);
+// Returns a sentence about the first old monitor that would ignore the property, or an empty string.
+std::string ignored_by_monitor(const Tree& tree, const Property& property);
+inline constexpr const char* old_monitor_remedy =
+    "Restart holdfastd there outside node maintenance: systemctl restart holdfastd";
 
 }  // namespace holdfast::core

@@ -19,8 +19,7 @@ bool protects_from_new_resources(const Tree& tree, const std::string& group) {
   // The states do not matter, because a running group is briefly offline during a move.
   return std::ranges::any_of(tree.resources_of(group), [&](const std::string& name) {
     const Tree::Key& key = tree.key(resource_path(name));
-    return key.find(resource::State) != nullptr &&
-           key.number(resource::PersistentState, facts.persistent ? 1 : 0) != 0;
+    return key.find(resource::State) != nullptr && is_switched_on(key, facts.persistent);
   });
 }
 

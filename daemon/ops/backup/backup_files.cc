@@ -6,6 +6,7 @@
 
 #include "base/text/shell_word.h"
 #include "holdfast/named.h"
+#include "model/condition/holds.h"
 #include "model/properties/fields.h"
 #include "ops/backup/backup.h"
 #include "ops/configuration/file_versions.h"
@@ -21,6 +22,9 @@ using core::resource::AwaitsFiles;
 using core::resource::PersistentState;
 
 constexpr Duration store_timeout = Duration::seconds(30);  // the cluster gives up after 20 s
+
+// The only reason to skip files that is a failure.
+constexpr const char* still_runs = "the resource is running. Take it offline, and restore again";
 
 std::vector<std::string> sorted(std::vector<std::string> paths) {
   std::ranges::sort(paths);
@@ -47,23 +51,31 @@ bool FileRestore::is_selected(const std::string& resource) const {
 
 // A holdfastd of an earlier release does not store the mark.
 bool FileRestore::is_waiting(const core::Tree& present, const std::string& resource) const {
-  return held_back_.contains(resource) || present.get(core::resource_path(resource), AwaitsFiles);
+  return held_back_.contains(resource) || present.get(core::resource_path(resource), AwaitsFiles) ||
+         core::has_hold(present, resource, core::hold::files);
 }
 
-void FileRestore::hold_back(api::Apply* changes) {
+void FileRestore::hold_back(const core::Tree& present, api::Apply* changes) {
   held_back_.clear();
   std::set<std::string> with_files;
   for (const auto& files : backup_.files())
     if (!version_in_backup(files).paths.empty()) with_files.insert(files.resource());
+  const bool holds = core::supports_holds(present);
+  if (holds) with_files.insert(backup_.missing_files().begin(), backup_.missing_files().end());
   for (auto& command : *changes->mutable_commands()) {
     if (command.verb() != api::Command::RESOURCE_CREATE || !with_files.contains(command.object())) continue;
     auto& properties = *command.mutable_properties();
-    const auto given = std::find_if(properties.begin(), properties.end(),
-                                    [](const api::Property& p) { return p.name() == PersistentState; });
-    api::Property* state = given == properties.end() ? properties.Add() : &*given;
-    state->set_name(std::string(PersistentState.name));
-    state->set_value("0");
-    changes->add_awaiting_files(command.object());
+    const std::string name(holds ? core::resource::StartHolds.name : PersistentState.name);
+    const auto given = std::ranges::find(properties, name, &api::Property::name);
+    api::Property* property = given == properties.end() ? properties.Add() : &*given;
+    property->set_name(name);
+    property->set_is_list(holds);
+    if (holds) {
+      property->add_list(core::hold::files);
+    } else {
+      property->set_value("0");
+      changes->add_awaiting_files(command.object());
+    }
     held_back_.insert(command.object());
   }
 }
@@ -90,7 +102,7 @@ std::string FileRestore::reason_to_skip(const core::Tree& present, const api::St
   if (options_.group.empty() && core::version_of(present, name, 0) && !is_waiting(present, name))
     return fmt::format("the cluster has newer files. Add --group {} to restore the files of the backup",
                        present.get(core::resource_path(name), core::resource::Group));
-  return runs ? "the resource is running. Take it offline, and restore again" : "";
+  return runs ? still_runs : "";
 }
 
 Status FileRestore::check_undo(const core::Tree& present) {
@@ -118,6 +130,15 @@ Status FileRestore::check_undo(const core::Tree& present) {
   return {};
 }
 
+// Returns the resources that would get files if the backup had them.
+std::vector<std::string> FileRestore::missing_files(const core::Tree& present) const {
+  std::vector<std::string> names(backup_.missing_files().begin(), backup_.missing_files().end());
+  std::erase_if(names, [&](const std::string& name) {
+    return !is_selected(name) || (options_.group.empty() && core::version_of(present, name, 0));
+  });
+  return names;
+}
+
 Status FileRestore::give(const disk::BackupFiles& files) {
   const core::FileVersion version = version_in_backup(files);
   api::Request request;
@@ -132,37 +153,46 @@ Status FileRestore::give(const disk::BackupFiles& files) {
 
 // `resource online` would also start providers that were offline, or that still wait for their files.
 Status FileRestore::release(const std::set<std::string>& without_files) {
-  RETURN_IF_ERROR(
-      read_then_write(client_, "resources", [&](const core::Tree& present) -> Result<api::Response> {
-        core::Edit edit;
-        for (const auto& name : present.children("resources")) {
-          const std::string key = core::resource_path(name);
-          if (!then_.exists(key) || !is_selected(name) || !is_waiting(present, name) ||
-              without_files.contains(name))
-            continue;
-          if (present.number(key, PersistentState, 1) != 0) continue;  // An administrator has started it.
-          edit.require_equal(key, PersistentState, false).unset(key, AwaitsFiles);
-          if (present.get(key, AwaitsFiles)) edit.require_equal(key, AwaitsFiles, true);
-          const std::string group = core::group_path(then_.get(key, core::resource::Group));
-          if (const core::Value* wanted = then_.find_value(key, PersistentState))
-            edit.set(key, PersistentState, *wanted);
-          else if (then_.number(group, PersistentState) != 0)
-            edit.unset(key, PersistentState);
-        }
-        if (edit.empty()) return api::Response();
-        return client_.transact(edit.done(), "the files of the backup are restored", service_timeout);
-      }));
+  RETURN_IF_ERROR(read_then_write(client_, "", [&](const core::Tree& present) -> Result<api::Response> {
+    core::Edit edit;
+    for (const auto& name : present.children("resources")) {
+      const std::string key = core::resource_path(name);
+      if (!then_.exists(key) || !is_selected(name) || !is_waiting(present, name) ||
+          without_files.contains(name))
+        continue;
+      core::set_hold(present, name, core::hold::files, false, &edit);
+      if (core::supports_holds(present) && !present.get(key, AwaitsFiles)) continue;
+      if (present.number(key, PersistentState, 1) != 0) continue;  // An administrator has started it.
+      edit.require_equal(key, PersistentState, false).unset(key, AwaitsFiles);
+      if (present.get(key, AwaitsFiles)) edit.require_equal(key, AwaitsFiles, true);
+      const std::string group = core::group_path(then_.get(key, core::resource::Group));
+      if (const core::Value* wanted = then_.find_value(key, PersistentState))
+        edit.set(key, PersistentState, *wanted);
+      else if (then_.number(group, PersistentState) != 0)
+        edit.unset(key, PersistentState);
+    }
+    if (edit.empty()) return api::Response();
+    return client_.transact(edit.done(), "the files of the backup are restored", service_timeout);
+  }));
   return {};
 }
 
 int FileRestore::run(Json* results) {
   *results = Json::array();
-  const auto present = read_database(client_, "resources");
+  const auto present = read_database(client_);
   if (!present) return report_service(c_, present.error());
   const auto status = client_.overview(service_timeout);
   if (!status) return report_service(c_, status.error());
   int exit_code = exit_ok;
   std::set<std::string> without_files;
+  for (const auto& name : missing_files(*present)) {
+    results->push_back({{"resource", name}, {"done", false}, {"remark", "the backup lacks them"}});
+    if (core::supports_holds(*present)) without_files.insert(name);
+    exit_code = report(
+        c_, {ErrorCode::not_found, 0,
+             fmt::format("Cannot restore the files of resource '{}': the backup lacks them", name),
+             "Use another backup, or start without the files: holdfast resource online " + shell_word(name)});
+  }
   Progress progress(c_, client_, "");
   for (const auto& files : backup_.files()) {
     const std::string& name = files.resource();
@@ -172,6 +202,11 @@ int FileRestore::run(Json* results) {
     const std::string skipped = reason_to_skip(*present, *status, files);
     const bool gives = skipped.empty() && !options_.apply.dry_run;
     Status given = gives ? give(files) : Status();
+    if (skipped == still_runs)
+      exit_code = report(
+          c_, {ErrorCode::busy, 0,
+               fmt::format("Cannot restore the files of resource '{}': the resource is running", name),
+               fmt::format("Run 'holdfast resource offline {}', and repeat the restore", shell_word(name))});
     results->push_back(
         {{"resource", name}, {"done", gives && given}, {"remark", given ? skipped : given.error().message}});
     if (given) {

@@ -1,7 +1,7 @@
 // Gives the checkpointed files of a backup back to the cluster.
 //
 // A resource that the restore creates must not start before its files are stored. It is therefore created
-// offline and marked AwaitsFiles. The mark lets a repeated restore finish an interrupted one.
+// with a hold, or below their level offline and marked AwaitsFiles. A repeated restore finishes an interrupted one.
 #pragma once
 
 #include <set>
@@ -30,8 +30,8 @@ class FileRestore {
   FileRestore(Context& context, client::Client& client, const disk::Backup& backup,
               const RestoreOptions& options);
 
-  // Makes `changes` create each resource offline that has files in the backup.
-  void hold_back(api::Apply* changes);
+  // Makes each resource wait that `changes` creates, if the backup has or lacks its files.
+  void hold_back(const core::Tree& present, api::Apply* changes);
   // With --confirm, fails if files of an existing resource would be replaced, because the undo leaves files
   // alone. Call after hold_back().
   Status check_undo(const core::Tree& present);
@@ -46,6 +46,7 @@ class FileRestore {
   bool matches(const core::Tree& present, const disk::BackupFiles& files) const;
   std::string reason_to_skip(const core::Tree& present, const api::Status& status,
                              const disk::BackupFiles& files) const;
+  std::vector<std::string> missing_files(const core::Tree& present) const;
   Status give(const disk::BackupFiles& files);
   Status release(const std::set<std::string>& without_files);
 

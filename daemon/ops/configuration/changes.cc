@@ -1,11 +1,10 @@
 #include "ops/configuration/changes.h"
 #include <algorithm>
 #include <nlohmann/json.hpp>
-#include "model/configuration/backup.h"
 #include "model/configuration/expected.h"
+#include "model/configuration/machines.h"
 #include "model/configuration/merge.h"
 #include "model/properties/fields.h"
-#include "model/state/nodes.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
@@ -81,17 +80,21 @@ Result<api::Apply> plan_changes(const core::Tree& present, core::Configuration w
 }
 
 Result<api::Apply> plan_rollback(client::Client& client, const core::Tree& present, uint64_t sequence,
-                                 ApplyOptions options, std::string* warning) {
+                                 ApplyOptions options, std::string* warning, core::Effects* lasting) {
   core::Tree then = present;
   std::set<std::string> unknown_states;
   RETURN_IF_ERROR(go_back(client, sequence, "", false, &then, &unknown_states));
   options.stored = true;
   auto wanted = core::configuration_of(then);
-  *warning = core::keep_fence_settings(then, {}, present, &wanted.cluster);
-  core::NodeNames evicted;
-  for (const auto& node : core::all_nodes(then))
-    if (core::node_named(present, node.name).is_none()) evicted[node.name] = "";
-  for (const auto& text : core::rename_nodes(evicted, present, &wanted)) append_item(*warning, ". ", text);
+  *warning = join(core::fit_to_machines(&wanted, then, present), ". ");
+  *lasting = core::lasting_changes(then, present);
+  for (const auto& [name, settings] : wanted.resources)
+    if (settings.contains(core::resource::CheckpointFiles.name) && !present.exists(core::resource_path(name)))
+      append_item(
+          *warning, ". ",
+          fmt::format(
+              "The stored files of resource '{}' do not come back, so it starts with the files of its node",
+              name));
   HOLDFAST_TRY(auto changes, plan_changes(present, std::move(wanted), options));
   std::string names;
   for (const auto& command : changes.commands())
@@ -134,10 +137,15 @@ Result<api::Response> submit_changes(client::Client& client, api::Apply changes,
   return response;
 }
 
-client::Json changes_json(const api::Apply& changes, uint64_t sequence) {
-  auto steps = client::Json::array();
+client::Json changes_json(const api::Apply& changes, uint64_t sequence, const core::Effects& effects) {
+  auto steps = client::Json::array(), listed = client::Json::array();
+  for (const auto& effect : effects)
+    listed.push_back({{"kind", effect.kind()}, {"object", effect.object()}, {"text", effect.text()}});
   for (const auto& command : changes.commands()) steps.push_back(core::describe(command));
-  return {{"done", steps.empty() || sequence != 0}, {"changes", steps}, {"sequence", sequence}};
+  return {{"done", steps.empty() || sequence != 0},
+          {"changes", steps},
+          {"effects", listed},
+          {"sequence", sequence}};
 }
 
 }  // namespace holdfast::ops

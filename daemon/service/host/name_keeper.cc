@@ -5,10 +5,10 @@
 
 #include "base/time/clock.h"
 #include "journal/journal.h"
+#include "model/configuration/deleted_objects.h"
 #include "model/properties/fields.h"
 #include "model/schema/claims.h"
 #include "model/schema/objects.h"
-#include "model/state/dns_withdrawals.h"
 #include "model/state/facts.h"
 #include "netaddr/names/hosts.h"
 #include "netaddr/names/update.h"

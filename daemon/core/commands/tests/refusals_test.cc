@@ -192,7 +192,7 @@ TEST(Refusals, Nodes) {
   ASSERT_TRUE(run(tree, Asked(C::RESOURCE_SET, "dbd").with("PossibleOwners", "n3")));
   expect_refusals(tree, {{Asked(C::NODE_EVICT, "n3"),
                           "Cannot evict node 'n3': resource 'dbd' has no other possible owner (Change its "
-                          "PossibleOwners first, or delete it)",
+                          "PossibleOwners or delete it. For a new machine, run: holdfast node replace n3)",
                           NodeSet(3)}});
   apply(tree, Edit().set("cluster", "NextNode", uint64_t{65}).done());
   expect_refusals(

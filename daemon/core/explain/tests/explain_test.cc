@@ -122,6 +122,8 @@ TEST(Forecast, LooksAheadToAFailbackWithinItsHours) {
   api::WhatIf supposed;
   supposed.add_start("n1");
   const auto ask = [&] { return told(*forecast({tree, without_n1, wall_time_ms, {}}, supposed, "test")); };
+  EXPECT_THAT(ask(), HasSubstr("web stays\n"));  // The first join is not a return.
+  apply(tree, Edit().set("nodes/1", node::Joins, 1).done());
   EXPECT_THAT(ask(), HasSubstr("web: n3 -> n1\n"));
   apply(tree, Edit()
                   .set("groups/web", "FailbackWindowStart", uint64_t{3})

@@ -114,6 +114,7 @@ size_t Executor::evaluate(Instant now) {
     if (group.exists) evaluate_group(group, resources, now);
   }
   publish_failed_stops();
+  publish_old_monitor();
   end_idle_monitors();
   return due.size();
 }

@@ -165,6 +165,7 @@ class Executor {
   bool may_start(const GroupRun& run, const failover::ResourceFacts& resource, Local& local, Instant now);
   bool is_permitted(const GroupRun& run, const std::string& resource, Local& local) const;
   void recognize_old_failures(Instant now);
+  void publish_old_monitor();
   void reset_states(Edit& edit) const;
   bool is_stopping() const;
   void retire_if_replaced(const std::string& name, Local& local, Instant now);
@@ -296,7 +297,7 @@ class Executor {
   bool stopping_ = false;
   bool lost_ = false;
   bool announcing_ = false, announced_ = false;  // R4
-  bool adopted_ = false;
+  bool adopted_ = false, publishes_old_monitor_ = false;
   bool excused_ = false;
   bool publishing_failed_stops_ = false;
   bool awaits_lease_ = false;

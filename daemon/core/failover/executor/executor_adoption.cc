@@ -26,6 +26,21 @@ void Executor::adopt(const monitor::Handover& handover, Instant now) {
   }
 }
 
+void Executor::publish_old_monitor() {
+  const std::string node = node_path(host_.self());
+  const auto [level, software] = monitors_.oldest();
+  if (!announced_ || software == host_.database().get(node, node::OldMonitor) ||
+      std::exchange(publishes_old_monitor_, true))
+    return;
+  Edit edit;
+  if (software.empty())
+    edit.unset(node, node::OldMonitor).unset(node, node::OldMonitorLevel);
+  else
+    edit.set(node, node::OldMonitor, software).set(node, node::OldMonitorLevel, level);
+  host_.propose(edit.require_key(node).done(), "record the release of the resource monitors",
+                [this](const Status&) { publishes_old_monitor_ = false; });
+}
+
 // A monitor reports a failure until the next start. The database shows whether the previous incarnation has
 // already handled that failure, so that the resource must not restart in place for it (R8).
 void Executor::recognize_old_failures(Instant now) {

@@ -1,5 +1,7 @@
 #include "core/failover/executor/local_monitors.h"
 
+#include "base/version.h"
+
 namespace holdfast::core {
 
 std::vector<std::string> LocalMonitors::need(const std::set<std::string>& names) {
@@ -25,11 +27,21 @@ void LocalMonitors::adopted(const monitor::Handover& handover) {
   const std::string& name = handover.hello().name();
   if (!name.empty()) wanted_.insert(name);
   started({name, handover.pid()});
+  if (handover.software() != version_text())
+    old_[name] = {handover.hello().version_max(), handover.software()};
 }
 
 void LocalMonitors::ended(const std::string& name) {
   ready_.erase(name);
   ending_.erase(name);
+  old_.erase(name);
+}
+
+std::pair<uint32_t, std::string> LocalMonitors::oldest() const {
+  std::pair<uint32_t, std::string> found;
+  for (const auto& [name, release] : old_)
+    if (found.second.empty() || release < found) found = release;
+  return found;
 }
 
 uint32_t LocalMonitors::pid(const std::string& name) const {

@@ -56,11 +56,14 @@ class LocalMonitors {
 
   bool ready(const std::string& name) const { return ready_.count(name) > 0; }
   uint32_t pid(const std::string& name) const;
+  // The protocol version and the software of the oldest adopted monitor of another release, or 0 and "".
+  std::pair<uint32_t, std::string> oldest() const;
 
  private:
   std::set<std::string> wanted_;
   std::set<std::string> ending_;  // These can start again only after they have exited.
   std::map<std::string, uint32_t> ready_;
+  std::map<std::string, std::pair<uint32_t, std::string>> old_;
 };
 
 }  // namespace holdfast::core

@@ -91,6 +91,8 @@ std::string Fitness::text() const {
       return detail.empty() ? "has a penalty, or has only just returned" : detail;
     case Unfit::not_possible:
       return fmt::format("is not a possible owner of resource '{}'", detail);
+    case Unfit::lacks_files:
+      return fmt::format("lacks the newest files of resource '{}'", detail);
     case Unfit::vetoed:
       return fmt::format("is vetoed by {}", detail);
     case Unfit::no_watchdog:

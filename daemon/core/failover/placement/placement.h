@@ -35,6 +35,7 @@ enum class Unfit : uint8_t {
   failed_before,  // The move is optional, and the group has failed on the node.
   unsuitable,     // The move is optional, and the node has the drawback `detail`.
   not_possible,   // PossibleOwners of the resource `detail`
+  lacks_files,    // `detail` is the resource, whose stored files are lost.
   vetoed,         // `detail` has the resource and its reason.
   no_watchdog,    // The group has AwaitReset.
   excluded,       // The node is the current owner, or `detail` says why the move avoids it.

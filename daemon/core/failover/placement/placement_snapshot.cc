@@ -102,10 +102,11 @@ std::vector<PlacementSnapshot::Demand> PlacementSnapshot::demands_of(
     const std::string path = resource_path(resource);
     const bool has_feedback = tree_.exists(path + "/Feedback");
     const bool awaits_reset = tree_.get(group_path(tree_.get(path, resource::Group)), group::AwaitReset);
-    out.push_back(
-        {resource,
-         has_feedback || awaits_reset || tree_.find_value(path, resource::PossibleOwners) != nullptr,
-         has_feedback});
+    out.push_back({resource,
+                   has_feedback || awaits_reset ||
+                       tree_.find_value(path, resource::PossibleOwners) != nullptr ||
+                       tree_.get(path, resource::FilesOn) != 0,
+                   has_feedback});
   }
   return out;
 }

@@ -28,6 +28,7 @@ constexpr std::pair<Unfit, std::string_view> unfits[] = {
     {Unfit::failed_before, "failed-before"},
     {Unfit::unsuitable, "unsuitable"},
     {Unfit::not_possible, "not-possible"},
+    {Unfit::lacks_files, "lacks-files"},
     {Unfit::vetoed, "vetoed"},
     {Unfit::no_watchdog, "no-watchdog"},
     {Unfit::excluded, "has-it"},

@@ -76,6 +76,7 @@ class InstanceCopy {
     values[std::string(resource::Dependencies.name)] = list_value(std::move(needs));
     values[std::string(resource::PossibleOwners.name)] = list_value({node_name(tree_, node_)});
     copy_properties(Scope::resource, values, path);
+    update(path, resource::StartHolds, source.find(resource::StartHolds));
     if (tree_.exists(path))
       failover::keep_former_claim(tree_, copy, failover::claim_of(tree_, name), &edit_);
     else if (protects(instance))

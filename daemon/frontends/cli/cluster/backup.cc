@@ -10,6 +10,7 @@
 #include "frontends/cli/common/apply.h"
 #include "frontends/cli/objects/checkpoint_files.h"
 #include "model/configuration/backup.h"
+#include "model/configuration/machines.h"
 #include "model/state/nodes.h"
 #include "ops/backup/backup_files.h"
 #include "ops/session/files.h"
@@ -138,23 +139,24 @@ int backup_restore(Context& c, const RestoreOptions& o) {
   if (o.files)
     warn_of_missing_files(c, *backup);
   else
-    backup->clear_files();
+    backup->clear_files(), backup->clear_missing_files();
   FileRestore files(c, *client, *backup, o);
   ApplyOptions back = o.apply;
   back.stored = true;
-  const auto plan = [&](const core::Tree& present) -> Result<api::Apply> {
+  const auto plan = [&](const core::Tree& present, core::Effects* lasting) -> Result<api::Apply> {
     HOLDFAST_TRY(auto wanted, o.group.empty() ? Result<core::Configuration>(then)
                                               : core::with_group_of(then, o.group, {}));
-    auto warnings = core::rename_nodes(names, present, &wanted);
-    if (o.group.empty()) {
-      warnings.push_back(core::keep_fence_settings(stored, names, present, &wanted.cluster));
-    } else {
+    if (!o.group.empty()) wanted.cluster = core::configuration_of(present).cluster;
+    for (const auto& warning : core::fit_to_machines(&wanted, stored, present, names))
+      print_warning(c, warning);
+    *lasting = core::lasting_changes(stored, present);
+    if (!o.group.empty()) {
+      std::erase_if(*lasting,
+                    [&](const auto& effect) { return !wanted.resources.contains(effect.object()); });
       HOLDFAST_TRY(wanted, core::with_group_of(wanted, o.group, core::configuration_of(present)));
     }
-    for (const auto& warning : warnings)
-      if (!warning.empty()) print_warning(c, warning);
     HOLDFAST_TRY(auto changes, plan_changes(present, std::move(wanted), back));
-    files.hold_back(&changes);
+    files.hold_back(present, &changes);
     RETURN_IF_ERROR(files.check_undo(present));
     return changes;
   };

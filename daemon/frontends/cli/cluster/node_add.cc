@@ -50,9 +50,18 @@ Result<api::Command> addition_of(const NodeAddOptions& o) {
   return command;
 }
 
-}  // namespace
+// Adds the node, or replaces the machine of that name in the same update. Returns the id in `text`.
+Result<api::Response> submit(client::Client& client, const api::Command& addition, api::Apply eviction) {
+  if (eviction.commands().empty()) return client.command(addition, service_timeout);
+  *eviction.add_commands() = addition;
+  HOLDFAST_TRY(auto response, client.apply(eviction, service_timeout));
+  HOLDFAST_TRY(const auto status, client.overview(service_timeout));
+  if (const auto* node = client::find_named(status.nodes(), addition.object()))
+    response.set_text(std::to_string(node->id()));
+  return response;
+}
 
-int node_add(Context& context, const NodeAddOptions& o) {
+int add_node(Context& context, const NodeAddOptions& o, const api::Apply& eviction) {
   auto refuse = [&](Error error, int code) {
     error.message = fmt::format("Cannot add node '{}': {}", o.name, error.message);
     return report(context, error, code);
@@ -82,7 +91,7 @@ int node_add(Context& context, const NodeAddOptions& o) {
 
   auto client = connect(context, Whom::here);  // the token leads the new node to this service
   if (!client) return report_service(context, client.error());
-  auto response = client->command(command, service_timeout);
+  auto response = submit(*client, command, eviction);
   if (!response) return report_service(context, response.error());
   const std::string& id = response->text();
   auto [end, bad] = std::from_chars(id.data(), id.data() + id.size(), token.node.value);
@@ -113,6 +122,12 @@ int node_add(Context& context, const NodeAddOptions& o) {
   return exit_ok;
 }
 
+}  // namespace
+
+int node_add(Context& context, const NodeAddOptions& o) {
+  return add_node(context, o, {});
+}
+
 int node_replace(Context& context, const NodeAddOptions& typed) {
   const auto refuse = [&](Error error) {
     error.message = fmt::format("Cannot replace node '{}': {}", typed.name, error.message);
@@ -132,13 +147,13 @@ int node_replace(Context& context, const NodeAddOptions& typed) {
   if (o.addresses.empty()) o.addresses.assign(node->addresses().begin(), node->addresses().end());
   const auto addition = addition_of(o);
   if (!addition) return refuse(addition.error());
-  api::Command eviction;
-  eviction.set_verb(api::Command::NODE_EVICT);
-  eviction.set_object(o.name);
-  eviction.set_force(o.force);
-  api::Apply dry_run;
+  api::Apply eviction;
+  api::Command& evict = *eviction.add_commands();
+  evict.set_verb(api::Command::NODE_EVICT);
+  evict.set_object(o.name);
+  evict.set_force(o.force);
+  api::Apply dry_run = eviction;
   dry_run.set_only_judge(true);
-  *dry_run.add_commands() = eviction;
   *dry_run.add_commands() = *addition;
   if (const auto valid = client->apply(dry_run, service_timeout); !valid) return refuse(valid.error());
   if (int no =
@@ -146,9 +161,7 @@ int node_replace(Context& context, const NodeAddOptions& typed) {
                                        "certificate. A new machine can then join with its name and addresses",
                                        o.name)))
     return no;
-  if (const auto evicted = client->command(eviction, service_timeout); !evicted)
-    return refuse(evicted.error());
-  return node_add(context, o);
+  return add_node(context, o, eviction);
 }
 
 }  // namespace holdfast::cli

@@ -10,6 +10,7 @@
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
 #include "iscsi/block/disk_name.h"
+#include "model/condition/holds.h"
 #include "model/configuration/backup.h"
 #include "model/configuration/rebuild.h"
 #include "model/lun/lineage.h"
@@ -242,6 +243,17 @@ Result<disk::Backup> read_witness(const NodeConfig& config, const std::string& d
       0, "Show the witnesses with: holdfast quorum verify");
 }
 
+// Lists the differences from the newest state that this node knows.
+Json list_changes(Context& c, const disk::Checkpoint& replica, const core::Tree& chosen) {
+  core::Tree present;
+  if (!present.load(replica.tree()) || !present.exists("cluster")) return changes_json({}, 0);
+  const auto changes = core::changes_between(core::configuration_of(present), core::configuration_of(chosen));
+  const auto effects = core::effects_of({present}, {chosen}, std::nullopt);
+  if (!c.json) print_changes(c, changes);
+  print_effects(c, effects);
+  return changes_json(changes, 0, effects);
+}
+
 // As they are to lie on the LUN: what it still holds of them is found to be the same.
 Status seal_files(const NodeConfig& config, disk::Backup* backup) {
   FileSeal seal(config.tls_dir);
@@ -271,10 +283,12 @@ int quorum_verify(Context& c, const VerifyOptions& given) {
     config->quorum.device = o.device.starts_with('/') ? o.device : disk::name_for_every_boot(o.device);
   std::vector<VerifiedWitness> witnesses;
   auto found = o.device.empty() ? verify_majority(*config, &witnesses) : verify_quorum(*config);
-  if (!found) return report(c, with_disk_hint(found.error(), config->quorum.device));
   // What this node could restore it from.
   const auto replica = Replica::load(config->replica_path());
   const uint64_t known = replica ? replica->sequence() : 0;
+  if (!found && replica)
+    found.error().message += fmt::format(". The replica of this node has update {}", known);
+  if (!found) return report(c, with_disk_hint(found.error(), config->quorum.device));
   if (c.json) {
     print_json(c.out, json_of(*found, witnesses, known));
     return found->usable ? exit_ok : exit_failed;
@@ -351,6 +365,7 @@ int quorum_rebuild(Context& c, const RebuildOptions& given) {
                              : !o.from_witness.empty() ? "the log of " + o.from_witness
                              : uses_log                ? "the newest log of a witness"
                                                        : "the replica of this node";
+  const Json listed = list_changes(c, replica, tree);
   std::vector<std::string> nodes;
   for (const auto& node : core::all_nodes(tree)) nodes.push_back(node.name);
   if (int no = confirm(
@@ -369,14 +384,18 @@ int quorum_rebuild(Context& c, const RebuildOptions& given) {
     if (auto saved = save_quorum(config->quorum, c.config_path); !saved) return report(c, saved.error());
   }
   if (c.json) {
-    print_json(c.out, Json{{"done", true}, {"state", what}, {"files_lost", *without}, {"nodes", nodes}});
+    print_json(c.out, Json{{"done", true},
+                           {"state", what},
+                           {"files_lost", *without},
+                           {"nodes", nodes},
+                           {"effects", listed["effects"]}});
     return exit_ok;
   }
   c.out << fmt::format("Rebuilt the quorum LUN with the database as of {}\n", what);
   for (const auto& resource : *without)
-    c.out << fmt::format(
-        "  The checkpointed files of resource '{}' are lost. It will start with the files on its node.\n",
-        resource);
+    c.out << fmt::format("  The checkpointed files of resource '{}' are lost. It will start {}.\n", resource,
+                         core::supports_holds(tree) ? "only on its last owner, with the files there"
+                                                    : "with the files on its node");
   if (had_witnesses)
     c.out << fmt::format(
         "  next: Run on this node: systemctl start holdfastd. Before you start another node, make [quorum] "

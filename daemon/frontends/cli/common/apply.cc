@@ -9,6 +9,7 @@
 #include "frontends/cli/common/apply.h"
 #include "model/configuration/past.h"
 #include "model/properties/secrets.h"
+#include "model/schema/objects.h"
 #include "ops/configuration/modify.h"
 #include "ops/input/configuration_file.h"
 #include "ops/input/unit_check.h"
@@ -22,16 +23,9 @@ namespace holdfast::cli {
 
 namespace {
 
-void print_changes(Context& c, const api::Apply& changes) {
-  for (api::Command command : changes.commands()) {
-    core::hide_secrets(&command);
-    c.out << "  " << in_one_line(core::describe(command)) << "\n";
-  }
-}
-
 // Sets `declined` to the exit code if the user does not confirm the changes.
 Result<api::Response> validate_and_submit(Context& c, client::Client& client, const api::Apply& changes,
-                                          bool dry_run, int* declined) {
+                                          bool dry_run, core::Effects* effects, int* declined) {
   if (changes.commands().empty()) return api::Response();
   const std::string count = counted(changes.commands_size(), "change");
   const auto submit = [&](bool only_validate) {
@@ -43,11 +37,13 @@ Result<api::Response> validate_and_submit(Context& c, client::Client& client, co
       (valid || (valid.error().code != ErrorCode::full && valid.error().code != ErrorCode::conflict)))
     print_changes(c, changes);
   if (!valid) return valid;
+  effects->insert(effects->begin(), valid->effects().begin(), valid->effects().end());
+  const std::string stops = print_effects(c, *effects);
   warn_of_absent_disks(c, {changes.commands().begin(), changes.commands().end()});
   if (!valid->message().empty() && (dry_run || c.json || !c.yes))
     c.err << "holdfast: " << in_one_line(valid->message()) << "\n";
   if (!dry_run)
-    *declined = confirm(c, "This makes " + count + (changes.commands_size() == 1 ? "" : " at once"));
+    *declined = confirm(c, "This makes " + count + (changes.commands_size() == 1 ? "" : " at once") + stops);
   if (dry_run || *declined != exit_ok) return valid;
   auto response = submit(false);
   if (!response && response.error().code == ErrorCode::conflict && !c.json)
@@ -73,25 +69,47 @@ void print_gaps(Context& c, const ChangeLog& log, const LogOptions& o) {
 
 }  // namespace
 
+void print_changes(Context& c, const api::Apply& changes) {
+  for (api::Command command : changes.commands()) {
+    core::hide_secrets(&command);
+    c.out << "  " << in_one_line(core::describe(command)) << "\n";
+  }
+}
+
+std::string print_effects(Context& c, const core::Effects& effects) {
+  std::vector<std::string> stopped;
+  if (!c.json && !effects.empty()) c.out << "Effects:\n";
+  for (const auto& effect : effects) {
+    if (!c.json) c.out << "  " << in_one_line(effect.text()) << "\n";
+    if (effect.kind() == core::effect::stops) stopped.push_back(effect.object());
+  }
+  return stopped.empty() ? "" : ", and stops " + core::objects::quoted_list(stopped);
+}
+
 int confirm_and_apply(Context& c, client::Client& client, const PlanChanges& plan, bool dry_run,
                       const std::string& done, Json* result) {
   api::Apply changes;
+  core::Effects effects;
   int declined = exit_ok;
   bool awaits_confirmation = false;
   const auto response = read_then_write(client, "", [&](const core::Tree& present) -> Result<api::Response> {
     awaits_confirmation = present.exists("unconfirmed");
-    HOLDFAST_TRY(changes, plan(present));
-    return validate_and_submit(c, client, changes, dry_run, &declined);
+    effects.clear();
+    HOLDFAST_TRY(changes, plan(present, &effects));
+    return validate_and_submit(c, client, changes, dry_run, &effects, &declined);
   });
   if (!response) return report_service(c, response.error());
   if (declined != exit_ok) return declined;
   if (awaits_confirmation)
     print_warning(c, "An earlier change will be undone unless you run: holdfast confirm");
-  if (result != nullptr) *result = changes_json(changes, response->sequence());
+  if (result != nullptr) *result = changes_json(changes, response->sequence(), effects);
   if (c.json) {
-    if (result == nullptr) print_json(c.out, changes_json(changes, response->sequence()));
+    if (result == nullptr) print_json(c.out, changes_json(changes, response->sequence(), effects));
   } else if (changes.commands().empty()) {
-    c.out << "There is nothing to change: the configuration already matches\n";
+    print_effects(c, effects);
+    c.out << "There is nothing to change: "
+          << (effects.empty() ? "the configuration already matches\n"
+                              : "the rest of the configuration matches\n");
   } else if (dry_run) {
     c.out << "Dry run: the changes are valid, and nothing was changed\n";
   } else {
@@ -136,7 +154,9 @@ int apply_file(Context& c, const ApplyOptions& o) {
   for (const auto& slip : time_unit_warnings(*wanted)) print_warning(c, slip);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  const auto plan = [&](const core::Tree& present) { return plan_changes(present, *wanted, o); };
+  const auto plan = [&](const core::Tree& present, core::Effects*) {
+    return plan_changes(present, *wanted, o);
+  };
   return confirm_and_apply(c, *client, plan, o.dry_run, fmt::format("Applied {}", o.file));
 }
 
@@ -174,9 +194,9 @@ int show_log(Context& c, const LogOptions& o) {
 int rollback(Context& c, const RollbackOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  const auto plan = [&](const core::Tree& present) {
+  const auto plan = [&](const core::Tree& present, core::Effects* lasting) {
     std::string warning;
-    auto changes = plan_rollback(*client, present, o.sequence, o.apply, &warning);
+    auto changes = plan_rollback(*client, present, o.sequence, o.apply, &warning, lasting);
     if (!warning.empty()) print_warning(c, warning);
     return changes;
   };

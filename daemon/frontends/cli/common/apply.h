@@ -12,13 +12,18 @@
 
 namespace holdfast::cli {
 
-using PlanChanges = std::function<Result<api::Apply>(const core::Tree& present)>;
+// `lasting` receives the changes that a way back leaves as they are.
+using PlanChanges = std::function<Result<api::Apply>(const core::Tree& present, core::Effects* lasting)>;
 
 // Reads the database, shows the changes of `plan`, asks for confirmation and commits them. Starts again if
 // another command has interfered. Returns the exit code.
 // If `result` is not null, it receives the JSON instead of the output.
 int confirm_and_apply(Context& context, client::Client& client, const PlanChanges& plan, bool dry_run,
                       const std::string& done, Json* result = nullptr);
+
+void print_changes(Context& context, const api::Apply& changes);
+// Prints the effects, unless the output is JSON. Returns ", and stops 'a', 'b'", or an empty string.
+std::string print_effects(Context& context, const core::Effects& effects);
 
 // Says on `err` what a file that was made of `tree` lacks, as who made it may not see it, and what comes of
 // that.

@@ -5,9 +5,11 @@
 #include "base/text/saved_text.h"
 #include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
+#include "frontends/cli/common/apply.h"
 #include "model/database/tree.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
+#include "model/properties/secrets.h"
 #include "ops/input/time_zone.h"
 #include "ops/input/unit_check.h"
 #include "ops/session/read.h"
@@ -134,6 +136,39 @@ int confirm_stopped_groups(Context& context, const api::Command& command) {
   return confirm(context, "This also stops the groups " + names);
 }
 
+// Shows the effects of `resource set`, and asks on a terminal before a resource stops. Returns an exit code if
+// the command must not run. If the preview fails, the command itself reports the cause.
+std::optional<int> preview_settings(Context& context, const api::Command& command, bool dry_run) {
+  // A preview copies the database, and only these properties start or stop resources.
+  if (!dry_run && std::ranges::none_of(command.properties(), [](const api::Property& p) {
+        return p.name() == core::resource::Dependencies || p.name() == core::resource::PossibleOwners;
+      }))
+    return std::nullopt;
+  api::Apply changes;
+  api::WhatIf supposed;
+  *changes.add_commands() = *supposed.add_commands() = command;
+  const auto preview = connect(context).and_then([&](auto client) -> Result<api::Response> {
+    RETURN_IF_ERROR(client.what_if(supposed, service_timeout));  // A batch is validated less strictly.
+    return submit_changes(client, changes, true);
+  });
+  if (!preview) return dry_run ? std::optional(report_service(context, preview.error())) : std::nullopt;
+  const core::Effects effects(preview->effects().begin(), preview->effects().end());
+  const std::string stops = print_effects(context, effects);
+  if (!dry_run) {
+    if (context.json && !stops.empty()) print_warning(context, "This changes the resource" + stops);
+    const int no =
+        stops.empty() ? exit_ok : confirm_on_terminal(context, "This changes the resource" + stops);
+    return no == exit_ok ? std::nullopt : std::optional(no);
+  }
+  core::hide_secrets(changes.mutable_commands(0));
+  if (!preview->message().empty()) print_warning(context, preview->message());
+  if (context.json)
+    print_json(context.out, changes_json(changes, 0, effects));
+  else
+    context.out << "Dry run: the change is valid, and nothing was changed\n";
+  return exit_ok;
+}
+
 // Expands a suffix in the Device of a physical-disk, and asks. Returns an exit code.
 int confirm_disk_suffix(Context& context, const ChangeOptions& o, api::Property* property) {
   if (property->name() != "Device" || !is_disk_suffix(property->value())) return exit_ok;
@@ -168,6 +203,8 @@ int run(Context& context, api::Command command, const ChangeOptions& o, bool wai
             std::array{C::GROUP_SET, C::GROUP_ONLINE, C::GROUP_OFFLINE, C::GROUP_MOVE, C::GROUP_RESTART,
                        C::RESOURCE_OFFLINE, C::RESOURCE_RESTART, C::NODE_PAUSE, C::NODE_STOP}))
     if (const int no = confirm_stopped_groups(context, command)) return no;
+  if (command.verb() == C::RESOURCE_SET)
+    if (const auto ended = preview_settings(context, command, o.dry_run)) return *ended;
   const int exit_code = run_command(context, command, waits, done, where);
   if (exit_code != exit_ok) return exit_code;
   for (const auto& warning : warnings) print_warning(context, warning);

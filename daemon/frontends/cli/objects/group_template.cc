@@ -72,7 +72,9 @@ int group_from_template(Context& c, const ChangeOptions& o) {
   warn_of_unknown_choices(c, *from, o);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  const auto plan = [&](const core::Tree& present) { return plan_additions(present, *fresh); };
+  const auto plan = [&](const core::Tree& present, core::Effects*) {
+    return plan_additions(present, *fresh);
+  };
   const int exit_code = confirm_and_apply(c, *client, plan, false, "created group '" + o.object + "'");
   const bool has_disk = std::ranges::any_of(fresh->resources, [](const auto& entry) {
     return entry.second.contains(std::string(core::filesystem::MountPoint.name));

@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "core/commands/tests/test_cluster.h"
+#include "model/configuration/machines.h"
 #include "model/configuration/rebuild.h"
 #include "model/fencing/resets.h"
 #include "model/lun/store.h"
@@ -74,7 +75,9 @@ TEST(Backup, UnsoundDatabaseIsRefused) {
 TEST(Backup, NodesGetOtherNames) {
   auto then = configuration_of(small_cluster());
   then.cluster["FenceOptions"] = list_value({"ip=::1", "n1:plug=1", "n3:plug=3"});
-  EXPECT_TRUE(rename_nodes({{"n1", "db1"}, {"n3", ""}}, {}, &then).empty());
+  const auto warnings = fit_to_machines(&then, small_cluster(), {}, {{"n1", "db1"}, {"n3", ""}});
+  ASSERT_EQ(warnings.size(), 1U);
+  EXPECT_TRUE(warnings.front().starts_with("The fence settings come from another cluster"));
   EXPECT_EQ(display(then.cluster["FenceOptions"]), display(list_value({"ip=::1", "db1:plug=1"})));
   EXPECT_EQ(display(then.groups["web"]["PreferredOwners"]), "db1");
   EXPECT_EQ(display(then.resources["disk"]["PossibleOwners"]), "db1");
