@@ -316,13 +316,40 @@ def patch(admin: Administrator) -> Steps:
         yield admin.command("cluster", "patch", "--forget")
 
 
-@action(1, "cluster shutdown", "quorum rebuild")
+@action(1, "cluster shutdown")
 def shut_down_cluster(admin: Administrator) -> Steps:
-    complete, node = admin.all_is_well(), admin.node()
     yield admin.command("cluster", "shutdown")
-    if complete and not admin.nodes_on() and admin.chance.random() < 0.3:
-        yield admin.command("quorum", "rebuild", on=node)
-        yield f"boot {' '.join(admin.nodes_off())}"
+
+
+@action(1.5, "quorum rebuild")
+def rebuild_quorum(admin: Administrator) -> Steps:
+    """Rebuilds from a replica or a backup, often after the loss of the LUN."""
+    if not admin.all_is_well():
+        return
+    node, marks = admin.node(), admin.runner.history.marks
+    name = admin.chance.choice(list(marks)[-3:])
+    source = admin.sometimes("--from", f"{{{name}.backup}}", probability=0.5)
+    yield admin.command("cluster", "shutdown")
+    if not admin.nodes_on():
+        yield from admin.sometimes("erase-quorum", probability=0.5)
+        yield admin.command("quorum", "rebuild", *source, on=node)
+        for other in admin.shuffled(admin.nodes_off()):
+            yield f"boot {other}"
+        for later in list(marks)[list(marks).index(name) + 1:] if source else ():
+            del marks[later]  # The rebuild has discarded these moments.
+
+
+@command(1)
+def set_fence_options(admin: Administrator) -> Steps:
+    yield admin.command("cluster", "set", "FenceOptions=" + ",".join(f"{node}:plug={next(admin.numbers)}" for node in sorted(admin.config.nodes)))
+
+
+@action(1)
+def replace_and_go_back(admin: Administrator) -> Steps:
+    yield from set_fence_options(admin)
+    yield from mark(admin)
+    yield from replace_node(admin)
+    yield go_back(admin)
 
 
 @action(1, "node replace", "node evict", "node add", "cluster destroy", "cluster join", "cluster authority")

@@ -73,8 +73,15 @@ class Configuration:
         group_state = self.stored(f"groups/{self.group_of(resource)}", "PersistentState", 1)
         return bool(self.stored(f"resources/{resource}", "PersistentState", group_state))
 
+    def holds(self, resource: str) -> list[str]:
+        return self.stored(f"resources/{resource}", "StartHolds", [])
+
+    def lacks_files(self, resource: str, node: str) -> bool:
+        """Whether the resource has lost its stored files, and waits for another node."""
+        return str(self.stored(f"resources/{resource}", "FilesOn", self.nodes[node]["Id"])) != self.nodes[node]["Id"]
+
     def is_wanted(self, resource: str) -> bool:
-        return resource in self.resources and all(map(self.switched_on, self.dependencies(resource)))
+        return resource in self.resources and all(self.switched_on(name) and not self.holds(name) for name in self.dependencies(resource))
 
     def wanted(self, group: str) -> set[str]:
         return set(filter(self.is_wanted, self.services(group)))
@@ -96,11 +103,12 @@ class Configuration:
         return bool(self.stored(f"resources/{resource}/Feedback/{self.nodes[node]['Id']}", "Veto"))
 
     def allows(self, resource: str, node: str) -> bool:
-        return node in self.nodes and node in self.resources[resource].get("PossibleOwners", [node]) and not self.is_vetoed(resource, node)
+        is_possible = node in self.nodes and node in self.resources[resource].get("PossibleOwners", [node])
+        return is_possible and not self.is_vetoed(resource, node) and not self.lacks_files(resource, node)
 
     def awaiting_files(self) -> set[str]:
         """The resources that an interrupted restore has created, and keeps offline."""
-        return {name for name in self.resources if self.stored(f"resources/{name}", "AwaitsFiles")}
+        return {name for name in self.resources if "files" in self.holds(name)}
 
     def other_settings(self) -> dict[str, object]:
         """Returns the settings that are neither in an export nor among the orders."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 import os
 import signal
 import time
+import tomllib
 
 from observation import Observation, is_alive
 from rig import NETS, Rig
@@ -77,6 +78,14 @@ class Events:
         self._rig.target.freeze()
         self.wait(seconds)
         self._rig.target.thaw()
+
+    def erase_quorum(self) -> None:
+        """Empties the quorum LUN, if it is the only witness and the cluster is down."""
+        quorum = tomllib.loads(self._rig.nodes[0].config.read_text())["quorum"]
+        if not self._now.members and not quorum.get("witnesses") and quorum["device"].startswith("iscsi://"):
+            number = int(quorum["device"].rpartition("/")[2])
+            self._rig.target.remove_lun(number)
+            self._rig.target.add_lun(number, 64)
 
     def break_witness(self, how: str) -> None:
         """Kills, freezes or erases the first outside witness, if the quorum has several."""

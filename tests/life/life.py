@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Operates a cluster of real daemons at random, and checks six general rules after each step. See README.md."""
+"""Operates a cluster of real daemons at random, and checks seven general rules after each step. See README.md."""
 from __future__ import annotations
 
 import argparse

@@ -43,7 +43,12 @@ class Command:
     @property
     def is_undone(self) -> bool:
         """Whether the cluster undoes the command within its step."""
-        return self.status == 0 and self.option("--confirm") == UNDO_TIME
+        return self.has_applied and self.option("--confirm") == UNDO_TIME
+
+    @property
+    def has_applied(self) -> bool:
+        """A restore that has to skip files exits with 1, although it has restored the configuration."""
+        return self.status == 0 or (self.verb == "backup restore" and "files" in self.output)
 
     def option(self, name: str) -> str | None:
         return self.words[self.words.index(name) + 1] if name in self.words else None

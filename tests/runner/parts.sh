@@ -28,7 +28,7 @@ cluster-long-1        Run the slow tests in network namespaces, files test_a* to
 cluster-long-2        Run the slow tests in network namespaces, files test_i* to test_m*
 cluster-long-3        Run the other slow tests in network namespaces
 hosts-long            Run the slow tests on hosts in containers
-life                  Operate real daemons at random, and check six general rules: life [SECONDS [SEED]]
+life                  Operate real daemons at random, and check seven general rules: life [SECONDS [SEED]]
 cockpit               Run all tests of the Cockpit page
 debian13              Build, test and install the package on Debian 13: debian13 [VERB]
 packages              Check the Debian package, the RPM, the table of distributions and the kernel probes

@@ -30,7 +30,12 @@ class NothingLost(Rule):
             # The undo cannot bring back the versions of a deleted resource or a removed path.
             kept = outcome.at_exit.config.resources if "unconfirmed" in outcome.at_exit.config.database else {}
             self.newest |= {(name, file): None for name, file in listed if file not in kept.get(name, {}).get("CheckpointFiles", [])}
-        for command in outcome.commands("checkpoint restore", "backup restore", "quorum rebuild"):
+        # `resource online` starts a resource that waits for its files with those of its node.
+        old = outcome.before.config
+        started = set().union(*(old.dependencies(command.target) for command in outcome.commands("resource online")))
+        self.newest |= {(name, file): None for name, file in listed if name in started and old.stored(f"resources/{name}", "FilesOn")}
+        rebuilds = [command for command in outcome.commands("quorum rebuild") if command.option("--from")]
+        for command in *outcome.commands("checkpoint restore", "backup restore"), *rebuilds:
             stopped = {(name, file) for name, file in listed if not outcome.before.nodes_of(name)}
             self.newest |= {key: None for key in stopped if command.status != 2 and (command.verb != "checkpoint restore" or key[0] == command.target)}
         for service, file in sorted(listed):

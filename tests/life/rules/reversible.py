@@ -30,9 +30,9 @@ class Reversible(Rule):
             found, wanted = outcome.after.config.keys_below("apps/shop"), mark.config.keys_below("apps/shop")
             if found != wanted and (wanted or command.verb == "db rollback"):
                 yield f"'{command}' gave {found} instead of {wanted}"
-        elif mark and command.verb in RESTORE_VERBS and command.status == 0 and not command.is_undone:
+        elif mark and command.verb in RESTORE_VERBS and command.has_applied and not command.is_undone:
             yield from (f"'{command}' {problem}" for problem in self.check_result(command, mark, outcome))
-        elif mark and command.verb in RESTORE_VERBS and command.status == 1 and not self.may_refuse(command, mark, outcome):
+        elif mark and command.verb in RESTORE_VERBS and command.status == 1 and not command.has_applied and not self.may_refuse(command, mark, outcome):
             yield f"'{command}' refused a configuration that was valid: {command.error.get('message')}"
 
     @staticmethod
@@ -42,7 +42,7 @@ class Reversible(Rule):
         if group:
             changes = [change for change in changes if change[1] in {group, *mark.config.members(group)}]
         if node_ids(mark.config.nodes) != node_ids(new.nodes):
-            changes = [change for change in changes if change[2] not in ("PreferredOwners", "PossibleOwners")]
+            changes = [change for change in changes if change[2] not in ("PreferredOwners", "PossibleOwners", "FenceOptions")]
         if changes:
             yield f"left differences in {describe(changes)}"
         created = new_resources(old, new)

@@ -154,7 +154,7 @@ def is_refusal(command: Command, outcome: Outcome) -> bool:
         all_or_nothing = len(outcome.step.commands) == 1 and command.verb in ("group move", "group restart", "resource restart")
         events = [event for event in outcome.events if not all_or_nothing or event.kind in ("failed", "killed")]
         return not (events or faults or command.verb == "cluster patch")
-    return command.status in (1, 2)
+    return command.status in (1, 2) and not command.has_applied
 
 
 def are_independent(first: Command, second: Command) -> bool:

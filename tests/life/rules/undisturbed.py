@@ -30,11 +30,15 @@ class Undisturbed(Rule):
 
     def check(self, outcome: Outcome) -> Iterator[str]:
         yield from self.check_nodes(outcome)
+        for instance in self.stops_without_cause(outcome, self.reconfigured(outcome)):
+            yield f"{instance.service} of group {outcome.before.config.group_of(instance.service)} stopped on {instance.node} without a cause"
+
+    def stops_without_cause(self, outcome: Outcome, reconfigured: set[str]) -> list[Instance]:
         before, after = outcome.before, outcome.after
         ordered = set().union(*(self.named_by(command, before) for command in outcome.step.commands if not is_refusal(command, outcome)))
         if any(command.status not in (0, 2) for command in outcome.step.commands):
             self.ordered |= {instance for instance in before.running if instance.service in ordered}
-        direct = ordered | {instance.service for instance in self.ordered & before.running} | self.reconfigured(outcome)
+        direct = ordered | {instance.service for instance in self.ordered & before.running} | reconfigured
         lost_nodes = outcome.absent | {node for node in before.nodes if before.config.is_paused(node) or after.config.is_paused(node)}
         if outcome.commands("cluster patch", "cluster shutdown"):
             lost_nodes = set(before.nodes)
@@ -43,9 +47,8 @@ class Undisturbed(Rule):
                    if instance.node in lost_nodes and not before.config.is_parallel(before.config.group_of(instance.service))}
         movers = self.may_move(outcome)
         concerned = set().union(*(self.spread(outcome, config, direct, movers) for config in (before.config, after.config)))
-        for instance in sorted(before.running - after.running | self.interrupted_addresses(outcome), key=str):
-            if instance.service not in concerned and instance.node not in lost_nodes:
-                yield f"{instance.service} of group {before.config.group_of(instance.service)} stopped on {instance.node} without a cause"
+        return [instance for instance in sorted(before.running - after.running | self.interrupted_addresses(outcome), key=str)
+                if instance.service not in concerned and instance.node not in lost_nodes]
 
     @staticmethod
     def interrupted_addresses(outcome: Outcome) -> set[Instance]:
