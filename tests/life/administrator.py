@@ -118,7 +118,8 @@ class Administrator:
             return [f"Address={self.free_address()}", "PrefixLength=24", "Network=a", "ValidLifetime=10"]
         if RESOURCES[resource] == NAME:
             address = self.pick(self.config.members(group) & set(self.config.of_type(ADDRESS)))
-            return [f"Name={resource}.cluster.test", "DnsServer=10.99.1.254", "UpdateTimeout=500", f"HostsFile={HOSTS_FILE}", f"Dependencies={address}"]
+            return [f"Name={resource}.cluster.test", "DnsServer=10.99.1.254", "KeyFile={dns-key}", "UpdateTimeout=500", f"HostsFile={HOSTS_FILE}",
+                    f"Dependencies={address}"]
         times = "1 1" if self.uses("slow services") else "0 0"
         found = [f"CommandLine={{program}} {resource} {times}", "WaitForReady=1", f"RestartThreshold={self.chance.choice((0, 1, 1, 3))}"]
         return found + ([f"CheckpointFiles={self.file_of(resource)}"] if self.uses("CheckpointFiles", 0.7) and not self.config.is_parallel(group) else [])

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 from hfcluster import BUILD, NETS, ROOT, ip_in, run, without_hold  # noqa: E402, F401
 from machines import Machines  # noqa: E402
+from name_server import bind  # noqa: E402
 from support import Failure, patient, wait_for  # noqa: E402, F401
 from witnesses import WitnessCluster, WitnessNode  # noqa: E402
 
@@ -98,6 +99,7 @@ class Rig(WitnessCluster):
     node_type = Machine
     nodes: list[Machine]
     has_broken_witness = False
+    dns_key: pathlib.Path
 
     @property
     def service_log(self) -> pathlib.Path:
@@ -145,4 +147,5 @@ def new_rig(nodes: int) -> Iterator[Rig]:
         stack.callback(Interruption.defer)
         rig.service_log.touch()
         rig.form()
+        rig.dns_key = stack.enter_context(bind(rig))
         yield rig

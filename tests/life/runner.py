@@ -45,7 +45,7 @@ class Runner:
         self.rig, self.report = rig, report
         self.history, self.observer = History(), Observer(rig)
         self.rules = [rule(rig, self.history) for rule in RULES]
-        self.values = {"program": f"{SERVICE} {rig.service_log}", "token": "none"}
+        self.values = {"program": f"{SERVICE} {rig.service_log}", "token": "none", "dns-key": str(rig.dns_key)}
         self.values |= {f"witness{number}": witness.device for number, witness in enumerate(rig.outside, 1)}
         self.luns = 1
         self.now = self.observer.observe()

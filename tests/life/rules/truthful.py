@@ -147,6 +147,9 @@ def is_refusal(command: Command, outcome: Outcome) -> bool:
         if command.verb in ("group online", "resource online"):
             group = command.target if command.verb == "group online" else config.group_of(command.target)
             faults = faults or any(not config.allows(name, node) for name in config.wanted(group) for node in outcome.after.group_nodes(group))
+            # It stands in maintenance, and while a hold keeps a resource from starting.
+            faults = faults or config.in_maintenance(group) or any(
+                config.holds(name) or config.stored(f"resources/{name}", "FilesOn") for name in config.members(group))
             # The order also stands while a group to which this group gives way has the node.
             rivals = config.enforced_rivals(group) | set(config.related(config.leader(group), "ApartFrom"))
             faults = faults or (bool(rivals) and "cannot start: " in command.error.get("message", ""))
