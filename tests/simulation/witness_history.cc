@@ -195,6 +195,10 @@ class MinorityCheck {
   void cut_minority() {
     for (size_t i = 0; i < devices_.size() / 2; ++i) for_all("lun-cut " + devices_[i]);
   }
+  std::string witness_problems(int node) const {
+    const core::Core* core = world_.service(node).core();
+    return core == nullptr ? "holdfastd does not run" : core->quorum().witnesses().problems();
+  }
   const core::Core& member() const { return *world_.service(world_.any_member()).core(); }
   std::vector<std::string> listed(core::ListField list) const { return member().tree().get("cluster", list); }
   bool within(int64_t ms, const std::function<bool()>& condition) {
@@ -291,7 +295,7 @@ class MinorityCheck {
     cut_minority();
     act("start 1");
     return within(8000, [] { return true; }) ? world_.missing_updates(true)
-                                             : "W6: a node waits after an orderly shutdown";
+                                             : "W6: a node waits after an orderly shutdown: " + witness_problems(1);
   }
 
   void run_up_to(uint64_t ms) { world_.run(Duration::milliseconds(static_cast<int64_t>(random_.below(ms)))); }
