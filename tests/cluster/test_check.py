@@ -140,3 +140,4 @@ def test_the_check_shows_the_pause_of_a_member_but_not_the_silence_of_a_failed_n
         n2.signal_service(signal.SIGCONT)
         text = remarks()
         assert gap_ms(text) >= 2200 and "The timeout is 4000 ms" in text and "The margin is thin" in text
+        n1.cli(*re.search(r"holdfast (cluster set .*)", text)[1].split())

@@ -3,7 +3,8 @@
 
 #include "base/text/counted.h"
 #include "check/cluster/check_node.h"
-#include "model/properties/timing_settings.h"
+#include "holdfast/named.h"
+#include "model/properties/timing.h"
 
 namespace holdfast::ops {
 namespace {
@@ -49,7 +50,15 @@ void advise_on_timeout(const std::vector<CheckedNode>& nodes, CheckReport* repor
       "The longest gap between heartbeats was {} ms, from {} to {}, in the last {}. The timeout is {} ms",
       gap.gap_ms(), sender_of(worst->status), worst->name, period_text(gap.observed_ms()), gap.timeout_ms()));
   const uint64_t suggested = suggested_timeout_ms(gap.gap_ms());
-  const std::string command = fmt::format("holdfast cluster set HeartbeatTimeoutMs={}", suggested);
+  core::Timing present;
+  for (const auto& timing : core::timing_properties)
+    if (const auto* property =
+            client::find_named(worst->status.cluster_properties(), std::string(timing.name)))
+      present.*timing.member = Duration::milliseconds(to_number<int64_t>(property->value()).value_or(0));
+  const std::string settings =
+      core::settings_for_timeout(present, Duration::milliseconds(static_cast<int64_t>(suggested)));
+  if (settings.empty()) return;
+  const std::string command = "holdfast cluster set " + settings;
   if (gap.gap_ms() * thin_factor > gap.timeout_ms() && suggested > gap.timeout_ms())
     report->remarks.push_back(
         "The margin is thin, so a healthy node could be removed. Find the cause of the gap, or run: " +

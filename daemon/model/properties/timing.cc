@@ -79,6 +79,18 @@ Timing timing_from(const Tree& tree) {
   return t;
 }
 
+std::string settings_for_timeout(const Timing& present, Duration timeout) {
+  Timing wanted = present;
+  wanted.heartbeat_timeout = timeout;
+  const auto legal =
+      nearest_legal(wanted, timeout > present.heartbeat_timeout ? Direction::raise : Direction::lower);
+  std::string out;
+  for (const auto& p : timing_properties)
+    if (legal && present.*p.member != (*legal).*p.member)
+      append_item(out, " ", fmt::format("{}={}", p.name, ((*legal).*p.member).ms()));
+  return out;
+}
+
 Status check_timing(const Timing& t) {
   for (const auto& p : timing_properties) {
     const Duration is = t.*p.member, least = timing_least.*p.member, most = timing_most.*p.member;

@@ -81,6 +81,8 @@ constexpr bool is_legal(const Timing& t) {
 Timing timing_from(const Tree& tree);
 // Fails with `invalid_argument` if a range or rule is violated. The hint suggests legal values.
 Status check_timing(const Timing& timing);
+// Returns "NAME=VALUE …" for this heartbeat timeout and the values that must change with it, or an empty string.
+std::string settings_for_timeout(const Timing& present, Duration timeout);
 // Refuses a raw transaction that makes the timing illegal. A legal change gets preconditions on all timing
 // properties, because two concurrent legal changes can be illegal together.
 Status keep_timing_legal(const Tree& tree, Transaction* transaction);
