@@ -70,13 +70,16 @@ QuorumDisks::~QuorumDisks() {
 }
 
 void QuorumDisks::execute(const core::LunOp& op) {
-  if (op.slot == core::first_slot && !op.device.empty()) first_device_ = op.device;
+  if (op.slot == core::first_slot && !op.device.empty() &&
+      std::exchange(first_device_, op.device) != op.device)
+    *is_first_removed_ = false;
   disk_of(op.slot).execute(op);
 }
 
 void QuorumDisks::on_witnesses_changed(const std::vector<std::string>& devices) {
-  if (std::ranges::none_of(devices, [&](const auto& device) { return same_disk(device, first_device_); }))
-    paths_->set({}, {});
+  *is_first_removed_ =
+      std::ranges::none_of(devices, [&](const auto& device) { return same_disk(device, first_device_); });
+  if (*is_first_removed_) paths_->set({}, {});
 }
 
 QuorumDisk& QuorumDisks::disk_of(uint8_t slot) {
@@ -92,7 +95,9 @@ QuorumDisk& QuorumDisks::disk_of(uint8_t slot) {
     *opened = other.quorum.device;
     return make_quorum_lun(other, session_of(slot, device), paths, records_of(config), peers);
   };
-  const auto completion = [opened, report = report_](core::LunResult result) {
+  const auto completion = [opened, report = report_, is_first, is_removed = is_first_removed_,
+                           paths = paths_](core::LunResult result) {
+    if (is_first && *is_removed) paths->set({}, {});  // A late command may have recorded them again.
     if (result.lun_bytes != 0) result.storage_system = array_names_of(*opened);
     report(core::LunCompleted{std::move(result)});
   };

@@ -1,6 +1,7 @@
 // The sessions to the quorum LUN and to the other witnesses. Each slot has its own thread.
 #pragma once
 #include <array>
+#include <atomic>
 #include <memory>
 #include "config/node_config.h"
 #include "core/cluster/event.h"
@@ -34,6 +35,7 @@ class QuorumDisks {
   const std::shared_ptr<PendingWrites> pending_ = std::make_shared<PendingWrites>();
   std::array<std::unique_ptr<QuorumDisk>, core::slots_max> disks_;
   std::string first_device_ = config_.quorum.device;
+  std::shared_ptr<std::atomic<bool>> is_first_removed_ = std::make_shared<std::atomic<bool>>(false);
   PathWatch watch_;
 };
 
