@@ -181,8 +181,9 @@ def test_files_are_part_of_a_backup(tmp_path):
 
         owner.exec("sh", "-c", "echo newer >/srv/app.conf")
         wait_for("it is captured", lambda: newest_holds("newer\n"), 10)
-        told = n1.json("backup", "restore", file, "--group", "app", "--yes")["files"]
-        assert not told[0]["done"] and "offline" in told[0]["remark"], told
+        skipped = n1.cli("--json", "backup", "restore", file, "--group", "app", "--yes", check=False)
+        told = json.loads(skipped.stdout)["files"]
+        assert skipped.returncode == 1 and not told[0]["done"] and "offline" in told[0]["remark"], told
         n1.cli("group", "offline", "app")
         told = n1.json("backup", "restore", file, "--yes")["files"]
         assert not told[0]["done"] and "--group app" in told[0]["remark"], told

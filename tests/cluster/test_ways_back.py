@@ -90,8 +90,10 @@ def test_a_file_names_what_it_starts_and_interrupts(single):
     wanted["resources"]["helper"] = program("db", "helper")
     wanted["resources"]["db"]["Dependencies"] = ["helper"]
     wanted["groups"]["off"] = {"PersistentState": 0}
-    wanted["groups"]["web"]["Requires"] = ["off"]
-    assert effects(json.loads(apply(n1, wanted, "--dry-run", "--json").stdout)) == {("starts", "helper"), ("stops", "db"), ("stops", "web")}
+    for required in "off", "db":
+        wanted["groups"]["web"]["Requires"] = [required]
+        assert effects(json.loads(apply(n1, wanted, "--dry-run", "--json").stdout)) == {("starts", "helper"), ("stops", "db"), ("stops", "web")}
+    assert "The undo would restart resource 'db'" in apply(n1, wanted, "--dry-run", "--confirm", "1m").stderr
 
 
 def test_a_restore_that_skips_files_fails(single):
@@ -157,6 +159,44 @@ def test_a_resource_whose_files_are_lost_waits(pair, ends_by):
 
 
 @pytest.mark.long
+def test_the_last_owner_keeps_its_files_if_only_an_older_version_survives(pair):
+    n1, n2 = pair.nodes
+    n2.sh("mkdir /srv/shop /srv/tool; echo old >/srv/shop/conf; touch /srv/tool/conf")
+    start_group(n2, "shop", "CheckpointFiles=/srv/shop")
+    await_capture(n2, "shop")
+    snapshot = pair.target.image.read_bytes()
+    create_program(n2, "tool", "shop", "CheckpointFiles=/srv/tool")
+    n2.sh("echo current >/srv/shop/conf")
+    for name in "shop", "tool":
+        await_capture(n2, name)
+    n2.cli("resource", "offline", "tool")
+    pair.target.remove_lun(1)
+    stop_all(pair.nodes)
+    pair.target.add_lun(1, 64, snapshot)
+    assert "resource 'shop' are lost" in local(n1, "--yes", "quorum", "rebuild").stdout
+    start_all(pair, pair.nodes)
+    wait_for("the files are stored again", lambda: "FilesOn" not in stored(n1, "resources/shop"))
+    assert "FilesOn" in stored(n1, "resources/tool")  # An offline resource does not tie its group to that node.
+    n1.cli("group", "move", "shop", "n1")
+    assert n1.sh("cat /srv/shop/conf") == "current"
+
+
+@pytest.mark.long
+def test_a_backup_without_files_starts_no_resource_that_had_files(single):
+    (n1,) = single.nodes
+    n1.sh("mkdir /srv/till; touch /srv/till/conf")
+    start_group(n1, "till", "CheckpointFiles=/srv/till")
+    await_capture(n1, "till")
+    backup = str(n1.folder / "no-files")
+    n1.cli("backup", "create", backup, "--no-files")
+    delete_group(n1, "till")
+    for _ in range(2):
+        skipped = local(n1, "--yes", "backup", "restore", backup, check=False)
+        assert skipped.returncode == 1 and "holdfast resource online till" in skipped.stderr
+        assert stored(n1, "resources/till")["StartHolds"] == ["files"]
+
+
+@pytest.mark.long
 @pytest.mark.parametrize("way_back", ["restore", "rollback", "rebuild"])
 def test_a_resource_without_its_evicted_owner_waits_for_new_owners(pair, way_back):
     n1, n2 = pair.nodes
@@ -175,6 +215,9 @@ def test_a_resource_without_its_evicted_owner_waits_for_new_owners(pair, way_bac
     else:
         done = n1.json("--yes", *(["rollback", update] if way_back == "rollback" else ["backup", "restore", backup]))
         assert effects(done) == {("stays", "n2")}
+    update = last_update(n1)
+    delete_group(n1, "shop")
+    n1.cli("--yes", "rollback", update)
     assert n1.cli("group", "online", "shop", check=False).returncode == 1 and not pid_of(pair, "shop")
     wait_for("the status names the hold", lambda: "holdfast resource set shop PossibleOwners=" in service(n1, "shop")["next"])
     assert "resource 'shop' starts" in n1.cli("resource", "set", "shop", "PossibleOwners=n1").stdout

@@ -31,6 +31,7 @@ def reverted():
         for count in range(12):  # These records lie further along the ring than those of the other history.
             n1.cli("db", "set", "apps/later", f"Text={DISCARDED * 1000}{count}")
         n1.cli("db", "set", "apps/shop", "Number=2")
+        n1.cli("cluster", "maintenance")
         shut_down(c)
         for node in c.nodes:
             node.witness.kill()
@@ -122,7 +123,7 @@ def test_a_late_lun_keeps_its_updates_for_a_rebuild(diverged):
     local(n1, "quorum", "rebuild", "--from-witness", c.target.url)
     start(c)
     set_witnesses(n1, *devices(c))
-    assert number(n2) == 2
+    assert number(n2) == 2 and n2.status()["maintenance"]
 
 
 def test_a_rebuild_ignores_a_late_lun_unless_it_is_named(diverged):

@@ -294,8 +294,9 @@ class MinorityCheck {
     for_all("power-on");
     cut_minority();
     act("start 1");
-    return within(8000, [] { return true; }) ? world_.missing_updates(true)
-                                             : "W6: a node waits after an orderly shutdown: " + witness_problems(1);
+    return within(8000, [] { return true; })
+               ? world_.missing_updates(true)
+               : "W6: a node waits after an orderly shutdown: " + witness_problems(1);
   }
 
   void run_up_to(uint64_t ms) { world_.run(Duration::milliseconds(static_cast<int64_t>(random_.below(ms)))); }

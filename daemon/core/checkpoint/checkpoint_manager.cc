@@ -7,6 +7,7 @@
 #include "base/text/shell_word.h"
 #include "base/text/utf8.h"
 #include "core/log/majority_log.h"
+#include "model/condition/holds.h"
 #include "model/lun/layout.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
@@ -64,7 +65,7 @@ bool CheckpointManager::may_start(const std::string& resource, Instant now) {
   Local& local = locals_[resource];
   if (local.capturing || local.unstored) return false;
   const auto versions = versions_of(host_.database(), resource);
-  if (versions.empty()) return true;
+  if (versions.empty() || node_with_files(host_.database(), resource) == host_.self()) return true;
   if (local.files == Files::right) {
     if (local.version == version_id(versions.back())) return true;
     local.files = Files::unknown;  // An administrator has chosen another version.
@@ -103,7 +104,8 @@ void CheckpointManager::used(const std::string& resource, bool runs, Instant now
 
 void CheckpointManager::watch(const std::string& resource, Local& local) {
   FileOrder order{FileOrder::Kind::watch, resource, local.token, local.paths};
-  if (const auto newest = version_of(host_.database(), resource, 0))
+  if (const auto newest = version_of(host_.database(), resource, 0);
+      newest && node_with_files(host_.database(), resource).is_none())
     order.covered = paths_covered(*newest, local.paths);
   local.capture_problem.reset();
   local.store_problem.clear();

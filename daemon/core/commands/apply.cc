@@ -11,7 +11,6 @@
 #include "model/configuration/deleted_objects.h"
 #include "model/configuration/expected.h"
 #include "model/properties/fields.h"
-#include "model/relations/parallel.h"
 #include "model/schema/configuration_rules.h"
 
 namespace holdfast::core {
@@ -148,11 +147,7 @@ ComparedDatabase with_stop_causes(const Tree& tree, const CommandContext& contex
   failover::RelationState state(tree, relations, context.members, context.wall_time_ms);
   for (const auto& group : tree.children("groups")) {
     if (!relations.contains(group)) continue;
-    const std::string defined = failover::is_instance(tree, group) ? failover::definition_name(group) : group;
-    const auto& required = state.conditions().required_down(defined);
-    if (const auto& cause = required && required->kind == failover::Hindrance::Kind::not_wanted
-                                ? required
-                                : state.stop_cause(group))
+    if (const auto& cause = state.stop_cause(group))
       out.stop_causes[group] = cause->text();
     else if (const std::string other = state.unwanted_neighbour(group); !other.empty())
       out.stop_causes[group] = fmt::format("its group moves away from group '{}' (PreferApartFrom)", other);

@@ -57,7 +57,7 @@ HoldText describe_hold(const Tree& tree, const std::string& resource) {
   return {
       fmt::format("{}has lost its stored files, and starts only on its last owner{}", subject,
                   tree.exists(node_path(node)) ? " '" + node_name(tree, node) + "'" : ", which was evicted"),
-      "To start it with the files of another node, run: holdfast resource online " + name};
+      "To start it with older files, run: holdfast resource online " + name};
 }
 
 }  // namespace holdfast::core

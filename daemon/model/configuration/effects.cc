@@ -16,42 +16,69 @@ void add(Effects* effects, const char* kind, const std::string& object, std::str
   effect.set_text(std::move(text));
 }
 
-// Returns for each resource why it does not run, or an empty string.
+std::string defined_group(const Tree& tree, const std::string& group) {
+  return failover::is_instance(tree, group) ? failover::definition_name(group) : group;
+}
+
+// Returns the first group that `group` requires, also indirectly, and for which `matches` is true.
+std::string find_required(const failover::Conditions& conditions, const std::string& group,
+                          const std::function<bool(const std::string&)>& matches) {
+  using Visit = failover::Conditions::Visit;
+  std::string found;
+  conditions.walk_required(group, [&](const std::string& name) {
+    if (name != group && matches(name)) found = name;
+    return found.empty() ? Visit::descend : Visit::stop;
+  });
+  return found;
+}
+
+// Returns for each resource why it does not run, or an empty string. An instance gets the changes of its
+// parallel group, which sorts before it, only in a later update.
 std::map<std::string, std::string> hindrances(const ComparedDatabase& database) {
   const Tree& tree = database.tree;
+  const failover::Conditions conditions(tree, {});
   std::map<std::string, std::string> found;
   for (const auto& group : tree.children("groups")) {
     const auto facts = failover::read_group(tree, group);
-    const auto related = database.stop_causes.find(group);
+    const std::string defined = defined_group(tree, group);
+    const std::string offline =
+        find_required(conditions, defined, [&](const auto& name) { return !conditions.of(name).is_wanted; });
+    std::string cause = database.stop_causes.contains(group) ? database.stop_causes.at(group) : "";
+    if (!offline.empty()) cause = fmt::format("the required group '{}' is offline", offline);
+    if (defined != group && !objects::possible_owners(tree, defined).contains(facts.owner))
+      cause = "its node is not a possible owner";
     for (const auto& name : tree.resources_of(group))
       found[name] = objects::wanted_online(tree, name) ? "it depends on a resource that is offline"
                     : failover::is_held(tree.key(resource_path(name))) ? describe_hold(tree, name).cause
                                                                        : "it is set to stay offline";
-    // An instance gets the changes of its parallel group, which sorts before it, only in a later update.
-    const bool is_instance = failover::is_instance(tree, group);
-    const bool is_retired =
-        is_instance &&
-        !objects::possible_owners(tree, failover::definition_name(group)).contains(facts.owner);
     for (const auto& name : failover::wanted_resources(tree, facts))
-      found[name] = related != database.stop_causes.end() ? related->second
-                    : is_retired                          ? "its node is not a possible owner"
-                    : is_instance                         ? found[failover::definition_name(name)]
-                                                          : "";
+      found[name] = cause.empty() && defined != group ? found[failover::definition_name(name)] : cause;
   }
   return found;
 }
 
-// True if a running resource must wait for a new dependency that does not run yet.
-bool awaits_dependency(const Tree& before, const Tree& after, const std::string& name, NodeSet members) {
-  const bool is_copy = failover::belongs_to_instance(before, name);
-  const std::string defined = is_copy ? failover::definition_name(name) : name;
-  const auto needs = after.get(resource_path(defined), resource::Dependencies);
-  if (needs == before.get(resource_path(defined), resource::Dependencies)) return false;
-  std::set<std::string> online;
-  for (const auto& provider : failover::providers_named(needs))
-    if (resource_state(before, provider + name.substr(defined.size()), members) == ResourceState::online)
-      online.insert(provider);
-  return !failover::are_needs_met(after, defined, online);
+// Returns the resources that must wait for a new dependency, also indirectly, each with a verb.
+std::map<std::string, const char*> interrupted(const Tree& before, const Tree& after, NodeSet members) {
+  std::map<std::string, const char*> resources;
+  std::set<std::string> groups;
+  for (const auto& group : after.children("groups")) {
+    const std::string defined = defined_group(after, group), suffix = group.substr(defined.size());
+    std::set<std::string> staying;
+    for (const auto& name : failover::wanted_resources(after, failover::read_group(after, defined))) {
+      if (resource_state(before, name + suffix, members) != ResourceState::online) continue;
+      if (failover::are_needs_met(after, name, staying)) {
+        staying.insert(name);
+      } else {
+        resources[name + suffix] = "stops";
+        groups.insert(defined);
+      }
+    }
+  }
+  const failover::Conditions conditions(after, members);
+  for (const auto& group : groups.empty() ? std::vector<std::string>() : after.children("groups"))
+    if (!find_required(conditions, group, [&](const auto& name) { return groups.contains(name); }).empty())
+      for (const auto& name : after.resources_of(group)) resources.emplace(name, "may stop");
+  return resources;
 }
 
 }  // namespace
@@ -60,6 +87,7 @@ Effects effects_of(const ComparedDatabase& before, const ComparedDatabase& after
                    std::optional<NodeSet> members) {
   Effects effects;
   const auto old_causes = hindrances(before), new_causes = hindrances(after);
+  const auto waiting = interrupted(before.tree, after.tree, members.value_or(NodeSet()));
   for (const auto& [name, old_cause] : old_causes) {
     const bool runs = members ? !is_in(resource_state(before.tree, name, *members),
                                        std::array{ResourceState::offline, ResourceState::failed})
@@ -70,19 +98,22 @@ Effects effects_of(const ComparedDatabase& before, const ComparedDatabase& after
       add(&effects, effect::stops, name,
           fmt::format("resource '{}' stops, because {}", name,
                       cause == new_causes.end() ? "it is deleted" : cause->second));
-    else if (members && awaits_dependency(before.tree, after.tree, name, *members))
+    else if (waiting.contains(name))
       add(&effects, effect::stops, name,
-          fmt::format("resource '{}' stops until its new dependency is online", name));
+          fmt::format("resource '{}' {} until a new dependency is online", name, waiting.at(name)));
   }
   for (const auto& [name, cause] : new_causes) {
     const auto old = old_causes.find(name);
-    const std::string group = group_path(after.tree.get(resource_path(name), resource::Group));
-    const bool awaits_only_files = has_hold(after.tree, name, hold::files) &&
-                                   !has_hold(after.tree, name, hold::owner) &&
-                                   objects::wished_online(after.tree, name);
-    if ((cause.empty() || (awaits_only_files && old == old_causes.end())) &&
-        (old == old_causes.end() || !old->second.empty()) && !after.tree.get(group, group::Failed) &&
-        !failover::belongs_to_instance(after.tree, name))
+    if ((old != old_causes.end() && old->second.empty()) || failover::belongs_to_instance(after.tree, name))
+      continue;
+    const auto group = failover::read_group(after.tree, after.tree.get(resource_path(name), resource::Group));
+    const bool awaits_only_files =
+        old == old_causes.end() && objects::wished_online(after.tree, name) &&
+        after.tree.get(resource_path(name), resource::StartHolds) == std::vector<std::string>{hold::files};
+    const bool is_misplaced =
+        !objects::possible_owners(after.tree, std::vector{name}).contains(group.owner) &&
+        failover::is_running(after.tree, group.name, members.value_or(NodeSet()));
+    if ((cause.empty() || awaits_only_files) && !group.failed && !is_misplaced)
       add(&effects, effect::starts, name, fmt::format("resource '{}' starts", name));
   }
   return effects;

@@ -74,7 +74,9 @@ Past past_of(const wire::Update& update, const std::vector<ChangeNotice>& notice
     } else if (is_configuration(notice.key, notice.name)) {
       auto change = past_change(notice);
       for (auto it = change.mutable_deleted()->begin(); it != change.mutable_deleted()->end();)
-        it = is_configuration(notice.key, it->first) ? std::next(it) : change.mutable_deleted()->erase(it);
+        it = is_configuration(notice.key, it->first) || it->first == resource::StartHolds
+                 ? std::next(it)
+                 : change.mutable_deleted()->erase(it);
       // A value without a kind records that the resource followed its group.
       if (lacks_wanted_state(change))
         (*change.mutable_deleted())[std::string(resource::PersistentState.name)];

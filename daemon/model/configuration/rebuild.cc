@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "model/condition/group_condition.h"
 #include "model/condition/holds.h"
 #include "model/configuration/deleted_objects.h"
 #include "model/configuration/machines.h"
@@ -14,7 +15,6 @@
 #include "model/quorum/witnesses.h"
 #include "model/relations/parallel.h"
 #include "model/schema/configuration_rules.h"
-#include "model/schema/objects.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/nodes.h"
@@ -58,6 +58,32 @@ std::vector<std::string> object_keys(const Tree& tree) {
   for (const auto& name : tree.children("groups")) keys.push_back(group_path(name));
   for (const auto& name : tree.children("resources")) keys.push_back(resource_path(name));
   return keys;
+}
+
+// After a rollback of the quorum, two histories can have the same sequence numbers, and neither is the newer.
+bool has_branched(const Tree& tree, uint64_t sequence, const Tree& other) {
+  return quorum_created_ms(tree) == quorum_created_ms(other) &&
+         last_shared_update(tree, other).value_or(sequence) < sequence;
+}
+
+// Gives `replica` the evictions, the added nodes and the maintenance of the other history.
+void merge_machines(const Tree& other, Sequence now, Tree* replica) {
+  Edit edit;
+  for (const auto& name : other.children("revoked")) replace_subtree(other, "revoked/" + name, &edit);
+  for (const auto& node : all_nodes(*replica))
+    if (!other.exists(node.key) &&
+        is_in(replica->get(node.key, node::Fingerprint), other.children("revoked")))
+      edit.remove(node.key);
+  replica->apply(std::exchange(edit, {}).done(), now, Tree::NoticeDetail::nothing);
+  for (const auto& node : all_nodes(other))
+    if (node.id.value >= next_node_id(*replica) && node_named(*replica, node.name).is_none())
+      replace_subtree(other, node.key, &edit);
+  for (const auto& field : {cluster::NextNode, cluster::FunctionalLevel})
+    if (other.get("cluster", field) > replica->get("cluster", field))
+      edit.set("cluster", field, other.get("cluster", field));
+  for (const auto& key : object_keys(*replica))
+    if (other.get(key, cluster::Maintenance)) edit.set(key, cluster::Maintenance, true);
+  replica->apply(edit.done(), now, Tree::NoticeDetail::nothing);
 }
 
 // Maintenance and DNS records describe the present, and not the configuration.
@@ -154,9 +180,12 @@ Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const dis
                                               NodeId self, bool force, std::vector<std::string>* notes) {
   Tree tree;
   RETURN_IF_ERROR(tree.load(source.tree()));
-  if (replica != nullptr && is_newer_state(*replica, source)) {
-    Tree current;
-    RETURN_IF_ERROR(current.load(replica->tree()));
+  Tree current;
+  if (replica != nullptr) RETURN_IF_ERROR(current.load(replica->tree()));
+  const bool is_other_history = replica != nullptr && (has_branched(tree, source.sequence(), current) ||
+                                                       has_branched(current, replica->sequence(), tree));
+  if (is_other_history) merge_machines(tree, Sequence{replica->sequence()}, &current);
+  if (is_other_history || (replica != nullptr && is_newer_state(*replica, source))) {
     if (!force) RETURN_IF_ERROR(check_running_resources(tree, current));
     const Sequence now{source.sequence()};
     Configuration fitted = configuration_of(tree);
@@ -184,18 +213,24 @@ Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const dis
   return source;
 }
 
-void await_last_owners(const std::vector<std::string>& resources, const Tree& replica, Sequence now,
-                       Tree* tree) {
+void await_last_owners(std::vector<std::string>* lost, const Tree& replica, Sequence now, Tree* tree) {
+  for (const auto& name : tree->children("resources"))
+    if (!paths_of(*tree, name).empty() && !version_of(*tree, name, 0) && !is_in(name, *lost) &&
+        (version_of(replica, name, 0) || !node_with_files(replica, name).is_none()))
+      lost->push_back(name);
   if (!supports_holds(*tree)) return;
   Edit edit;
-  for (const auto& name : resources) {
+  for (const auto& name : *lost) {
     const std::string key = resource_path(name);
     const Tree& newest = replica.exists(key) ? replica : *tree;
     const auto version = version_of(newest, name, 0);
+    const auto group = failover::read_group(newest, newest.get(key, resource::Group));
+    NodeId owner = node_with_files(newest, name);
     // The group of a stopped resource may have moved since its last run.
-    const NodeId owner = version && !version->restored && !objects::wanted_online(newest, name)
-                             ? version->node
-                             : failover::read_group(newest, newest.get(key, resource::Group)).last_owner();
+    if (owner.is_none())
+      owner = version && !version->restored && !is_in(name, failover::wanted_resources(newest, group))
+                  ? version->node
+                  : group.last_owner();
     if (!owner.is_none() && !paths_of(*tree, name).empty()) edit.set(key, resource::FilesOn, owner.value);
   }
   tree->apply(edit.done(), now, Tree::NoticeDetail::nothing);

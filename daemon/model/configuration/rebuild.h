@@ -12,9 +12,9 @@ namespace holdfast::core {
 Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const disk::Checkpoint* replica,
                                               NodeId self, bool force, std::vector<std::string>* notes);
 
-// Lets these resources, whose stored files are lost, start only on their last owners. `replica` may be empty.
-void await_last_owners(const std::vector<std::string>& resources, const Tree& replica, Sequence now,
-                       Tree* tree);
+// Lets the resources whose newest files are `lost` start only on their last owners. Adds the resources for which
+// only `replica` has files. `replica` may be empty.
+void await_last_owners(std::vector<std::string>* lost, const Tree& replica, Sequence now, Tree* tree);
 
 // Returns the highest counter that the database has used in the reservation key of a data disk.
 uint64_t highest_key_counter(const Tree& tree);

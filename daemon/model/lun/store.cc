@@ -253,7 +253,7 @@ std::vector<Relocation> relocate_versions(
       if (inside && holds(version)) continue;
       removed.remove(key(resource, version));
       if (has(resource, version)) homeless.push_back({resource, version});
-      gone->push_back(resource);
+      if (version.number == version_of(*tree, resource, 0)->number) gone->push_back(resource);
     }
   const Tree before = *tree;
   const auto apply = [&](const Edit& edit) { tree->apply(edit.done(), now); };
@@ -269,8 +269,9 @@ std::vector<Relocation> relocate_versions(
     apply(back);
     out.push_back({resource, version});
   }
-  std::erase_if(*gone, [&](const std::string& resource) { return !versions_of(*tree, resource).empty(); });
-  gone->erase(std::unique(gone->begin(), gone->end()), gone->end());
+  std::erase_if(*gone, [&](const std::string& resource) {
+    return version_of(*tree, resource, version_of(before, resource, 0)->number).has_value();
+  });
   return out;
 }
 

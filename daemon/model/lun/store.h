@@ -89,7 +89,7 @@ struct Relocation {
 };
 // Prepares `tree` for a rebuilt LUN. Keeps the versions that are still on the LUN (`holds`). Allocates new
 // space for the versions that are available elsewhere (`has`), and returns them for the caller to write.
-// Removes all other versions, and lists the resources that lose every version in `gone`.
+// Removes all other versions, and lists the resources that lose their newest version in `gone`.
 std::vector<Relocation> relocate_versions(
     Extent region, const std::function<bool(const FileVersion&)>& holds,
     const std::function<bool(const std::string& resource, const FileVersion&)>& has, Sequence now, Tree* tree,

@@ -35,7 +35,15 @@ std::vector<std::string> sorted(std::vector<std::string> paths) {
 
 FileRestore::FileRestore(Context& context, client::Client& client, const disk::Backup& backup,
                          const RestoreOptions& options)
-    : c_(context), client_(client), backup_(backup), options_(options), then_(tree_of(backup)) {}
+    : c_(context), client_(client), backup_(backup), options_(options), then_(tree_of(backup)) {
+  // A saved replica and a backup with --no-files name their versions, but lack the content.
+  for (const auto& name : then_.children("resources"))
+    if (const auto version = core::version_of(then_, name, 0);
+        options.files && is_selected(name) && version &&
+        !core::paths_covered(*version, core::paths_of(then_, name)).empty())
+      missing_.insert(name);
+  for (const auto& files : backup.files()) missing_.erase(files.resource());
+}
 
 // A backup of an earlier release can contain paths that were no longer checkpointed.
 core::FileVersion FileRestore::version_in_backup(const disk::BackupFiles& files) const {
@@ -61,7 +69,7 @@ void FileRestore::hold_back(const core::Tree& present, api::Apply* changes) {
   for (const auto& files : backup_.files())
     if (!version_in_backup(files).paths.empty()) with_files.insert(files.resource());
   const bool holds = core::supports_holds(present);
-  if (holds) with_files.insert(backup_.missing_files().begin(), backup_.missing_files().end());
+  if (holds) with_files.insert(missing_.begin(), missing_.end());
   for (auto& command : *changes->mutable_commands()) {
     if (command.verb() != api::Command::RESOURCE_CREATE || !with_files.contains(command.object())) continue;
     auto& properties = *command.mutable_properties();
@@ -130,15 +138,6 @@ Status FileRestore::check_undo(const core::Tree& present) {
   return {};
 }
 
-// Returns the resources that would get files if the backup had them.
-std::vector<std::string> FileRestore::missing_files(const core::Tree& present) const {
-  std::vector<std::string> names(backup_.missing_files().begin(), backup_.missing_files().end());
-  std::erase_if(names, [&](const std::string& name) {
-    return !is_selected(name) || (options_.group.empty() && core::version_of(present, name, 0));
-  });
-  return names;
-}
-
 Status FileRestore::give(const disk::BackupFiles& files) {
   const core::FileVersion version = version_in_backup(files);
   api::Request request;
@@ -160,7 +159,7 @@ Status FileRestore::release(const std::set<std::string>& without_files) {
       if (!then_.exists(key) || !is_selected(name) || !is_waiting(present, name) ||
           without_files.contains(name))
         continue;
-      core::set_hold(present, name, core::hold::files, false, &edit);
+      if (core::version_of(present, name, 0)) core::set_hold(present, name, core::hold::files, false, &edit);
       if (core::supports_holds(present) && !present.get(key, AwaitsFiles)) continue;
       if (present.number(key, PersistentState, 1) != 0) continue;  // An administrator has started it.
       edit.require_equal(key, PersistentState, false).unset(key, AwaitsFiles);
@@ -185,13 +184,16 @@ int FileRestore::run(Json* results) {
   if (!status) return report_service(c_, status.error());
   int exit_code = exit_ok;
   std::set<std::string> without_files;
-  for (const auto& name : missing_files(*present)) {
+  for (const auto& name : missing_) {
+    if (options_.group.empty() && core::version_of(*present, name, 0)) continue;  // Its files stay anyway.
     results->push_back({{"resource", name}, {"done", false}, {"remark", "the backup lacks them"}});
-    if (core::supports_holds(*present)) without_files.insert(name);
-    exit_code = report(
-        c_, {ErrorCode::not_found, 0,
-             fmt::format("Cannot restore the files of resource '{}': the backup lacks them", name),
-             "Use another backup, or start without the files: holdfast resource online " + shell_word(name)});
+    exit_code =
+        report(c_, {ErrorCode::not_found, 0,
+                    fmt::format("Cannot restore the files of resource '{}': the backup lacks them", name),
+                    core::version_of(*present, name, 0)
+                        ? "Use another backup, or add --no-files"
+                        : "Use another backup, or start without the files: holdfast resource online " +
+                              shell_word(name)});
   }
   Progress progress(c_, client_, "");
   for (const auto& files : backup_.files()) {

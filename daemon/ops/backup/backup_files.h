@@ -46,7 +46,6 @@ class FileRestore {
   bool matches(const core::Tree& present, const disk::BackupFiles& files) const;
   std::string reason_to_skip(const core::Tree& present, const api::Status& status,
                              const disk::BackupFiles& files) const;
-  std::vector<std::string> missing_files(const core::Tree& present) const;
   Status give(const disk::BackupFiles& files);
   Status release(const std::set<std::string>& without_files);
 
@@ -55,6 +54,7 @@ class FileRestore {
   const disk::Backup& backup_;
   const RestoreOptions& options_;
   core::Tree then_;
+  std::set<std::string> missing_;    // the resources whose files the backup lacks
   std::set<std::string> held_back_;  // by this run
 };
 

@@ -422,7 +422,7 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
            },
            Sequence{state.sequence()}, &tree, &gone))
     pieces.push_back({version.place.offset_bytes, content(resource, version)->data()});
-  core::await_last_owners(gone, known, Sequence{state.sequence()}, &tree);
+  core::await_last_owners(&gone, known, Sequence{state.sequence()}, &tree);
   *state.mutable_tree() = tree.to_proto();
   RETURN_IF_ERROR(write_under_own_key(*lun, idle_key(config), epoch, [&] {
     return write_quorum(*lun, superblock, std::move(state), epoch, shown_device(config.quorum.device),

@@ -4,6 +4,7 @@
 
 #include "core/failover/placement/admission.h"
 #include "model/codes/codes.h"
+#include "model/condition/group_condition.h"
 #include "model/condition/holds.h"
 #include "model/fencing/resets.h"
 #include "model/relations/parallel.h"
@@ -42,7 +43,10 @@ Fitness permission_to_start(const Tree& tree, const std::string& resource, NodeI
       !names.empty() && !is_in(node_name(tree, node), names))
     return {Unfit::not_possible, resource};
   if (const NodeId owner = node_with_files(tree, resource); !owner.is_none() && owner != node)
-    return {Unfit::lacks_files, resource};
+    // A resource that stays offline must not tie the rest of its group to that node.
+    if (const GroupFacts group = read_group(tree, tree.get(path, resource::Group));
+        !group.persistent || is_in(resource, wanted_resources(tree, group)))
+      return {Unfit::lacks_files, resource};
   if (lacks_watchdog_for(tree, tree.get(path, resource::Group), node)) return {Unfit::no_watchdog, {}};
   const Tree::Key& said = tree.key(path + "/Feedback/" + std::to_string(node.value));
   if (!said.get(feedback::Veto) || said.number(feedback::Until, UINT64_MAX) <= wall_ms) return {};

@@ -139,7 +139,7 @@ int backup_restore(Context& c, const RestoreOptions& o) {
   if (o.files)
     warn_of_missing_files(c, *backup);
   else
-    backup->clear_files(), backup->clear_missing_files();
+    backup->clear_files();
   FileRestore files(c, *client, *backup, o);
   ApplyOptions back = o.apply;
   back.stored = true;
@@ -167,6 +167,7 @@ int backup_restore(Context& c, const RestoreOptions& o) {
   int exit_code = confirm_and_apply(c, *client, plan, back.dry_run, done, &result);
   if (exit_code != exit_ok) return exit_code;
   exit_code = files.run(&result["files"]);
+  if (exit_code != exit_ok) result["done"] = false;
   if (c.json) print_json(c.out, result);
   return exit_code;
 }

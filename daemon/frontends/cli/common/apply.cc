@@ -7,7 +7,9 @@
 #include "check/cluster/disk_argument.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
+#include "holdfast/named.h"
 #include "model/configuration/past.h"
+#include "model/properties/fields.h"
 #include "model/properties/secrets.h"
 #include "model/schema/objects.h"
 #include "ops/configuration/modify.h"
@@ -39,6 +41,14 @@ Result<api::Response> validate_and_submit(Context& c, client::Client& client, co
   if (!valid) return valid;
   effects->insert(effects->begin(), valid->effects().begin(), valid->effects().end());
   const std::string stops = print_effects(c, *effects);
+  // The undo stops the added resources before it takes them out of any Dependencies.
+  const bool undo_deletes =
+      std::ranges::count(changes.undo(), api::Command::RESOURCE_DELETE, &api::Command::verb) != 0;
+  for (const auto& command : changes.undo())
+    if (undo_deletes && command.verb() == api::Command::RESOURCE_SET &&
+        client::find_named(command.properties(), std::string(core::resource::Dependencies.name)) != nullptr)
+      print_warning(c,
+                    fmt::format("The undo would restart resource '{}' and its dependents", command.object()));
   warn_of_absent_disks(c, {changes.commands().begin(), changes.commands().end()});
   if (!valid->message().empty() && (dry_run || c.json || !c.yes))
     c.err << "holdfast: " << in_one_line(valid->message()) << "\n";

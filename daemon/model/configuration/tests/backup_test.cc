@@ -7,6 +7,7 @@
 #include "model/configuration/machines.h"
 #include "model/configuration/rebuild.h"
 #include "model/fencing/resets.h"
+#include "model/lun/lineage.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
 
@@ -102,6 +103,31 @@ TEST(Backup, ARebuildKeepsTheLevelAndTheResetPromisesOfTheReplica) {
   prepare_rebuilt_database({}, 1000, Sequence{7}, &tree);
   EXPECT_EQ(tree.get("cluster", cluster::FunctionalLevel), 5U);
   EXPECT_EQ(groups_promised_by(tree, NodeId{3}), std::vector<std::string>{"web"});
+}
+
+TEST(Backup, ARebuildKeepsTheEvictionsOfBothHistories) {
+  const auto history = [](uint64_t start, uint64_t evicted, uint64_t sequence) {
+    Tree tree = small_cluster();
+    for (const NodeId node : node_ids(tree))
+      tree.apply(Edit().set(node_path(node), node::Fingerprint, std::to_string(node.value)).done(),
+                 Sequence{1});
+    tree.apply(add_start_marker(tree, start, {}), Sequence{10});
+    tree.apply(Edit().remove(node_path(NodeId{evicted})).create("revoked/" + std::to_string(evicted)).done(),
+               Sequence{11});
+    disk::Checkpoint state;
+    state.set_sequence(sequence);
+    *state.mutable_tree() = tree.to_proto();
+    return state;
+  };
+  for (const uint64_t sequence : {15U, 25U}) {
+    const disk::Checkpoint replica = history(200, 2, sequence);
+    std::vector<std::string> notes;
+    Tree tree;
+    ASSERT_TRUE(tree.load(
+        with_current_members(history(100, 3, 20), &replica, NodeId{1}, false, &notes).value().tree()));
+    EXPECT_EQ(node_ids(tree), NodeSet::of(NodeId{1}));
+    EXPECT_EQ(tree.children("revoked"), (std::vector<std::string>{"2", "3"}));
+  }
 }
 
 TEST(Backup, OneGroupComesBackAlone) {
