@@ -71,7 +71,7 @@ def test_a_rollback_names_the_service_that_it_stops(single):
         terminal.answer("n")
     assert effects(n1.json("resource", "set", "db", "Dependencies=helper", "--dry-run")) == {("stops", "db")}
     assert "Dependencies" not in stored(n1, "resources/db") and pid_of(single, "db")
-    assert "resource 'db' stops, because it depends on" in n1.cli("resource", "set", "db", "Dependencies=helper").stdout
+    assert "resource 'db' stops, because a dependency is offline" in n1.cli("resource", "set", "db", "Dependencies=helper").stdout
     wait_for("db stops", lambda: not pid_of(single, "db"))
     update = last_update(n1)
     n1.cli("--yes", "resource", "delete", "helper", "--force")

@@ -150,7 +150,7 @@ ComparedDatabase with_stop_causes(const Tree& tree, const CommandContext& contex
     if (const auto& cause = state.stop_cause(group))
       out.stop_causes[group] = cause->text();
     else if (const std::string other = state.unwanted_neighbour(group); !other.empty())
-      out.stop_causes[group] = fmt::format("its group moves away from group '{}' (PreferApartFrom)", other);
+      out.stop_causes[group] = fmt::format("the group moves away from group '{}' (PreferApartFrom)", other);
   }
   return out;
 }

@@ -46,11 +46,12 @@ std::map<std::string, std::string> hindrances(const ComparedDatabase& database) 
     std::string cause = database.stop_causes.contains(group) ? database.stop_causes.at(group) : "";
     if (!offline.empty()) cause = fmt::format("the required group '{}' is offline", offline);
     if (defined != group && !objects::possible_owners(tree, defined).contains(facts.owner))
-      cause = "its node is not a possible owner";
+      cause = "the node is not a possible owner";
     for (const auto& name : tree.resources_of(group))
-      found[name] = objects::wanted_online(tree, name) ? "it depends on a resource that is offline"
-                    : failover::is_held(tree.key(resource_path(name))) ? describe_hold(tree, name).cause
-                                                                       : "it is set to stay offline";
+      found[name] = objects::wanted_online(tree, name) ? "a dependency is offline"
+                    : failover::is_held(tree.key(resource_path(name)))
+                        ? describe_hold(tree, name).cause
+                        : "the resource is set to stay offline";
     for (const auto& name : failover::wanted_resources(tree, facts))
       found[name] = cause.empty() && defined != group ? found[failover::definition_name(name)] : cause;
   }
@@ -97,7 +98,7 @@ Effects effects_of(const ComparedDatabase& before, const ComparedDatabase& after
     if (cause == new_causes.end() || (!cause->second.empty() && cause->second != old_cause))
       add(&effects, effect::stops, name,
           fmt::format("resource '{}' stops, because {}", name,
-                      cause == new_causes.end() ? "it is deleted" : cause->second));
+                      cause == new_causes.end() ? "the resource is deleted" : cause->second));
     else if (waiting.contains(name))
       add(&effects, effect::stops, name,
           fmt::format("resource '{}' {} until a new dependency is online", name, waiting.at(name)));
