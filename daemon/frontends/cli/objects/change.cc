@@ -148,7 +148,8 @@ std::optional<int> preview_settings(Context& context, const api::Command& comman
   api::WhatIf supposed;
   *changes.add_commands() = *supposed.add_commands() = command;
   const auto preview = connect(context).and_then([&](auto client) -> Result<api::Response> {
-    RETURN_IF_ERROR(client.what_if(supposed, service_timeout));  // A batch is validated less strictly.
+    if (dry_run)
+      RETURN_IF_ERROR(client.what_if(supposed, service_timeout));  // A batch is validated less strictly.
     return submit_changes(client, changes, true);
   });
   if (!preview) return dry_run ? std::optional(report_service(context, preview.error())) : std::nullopt;
