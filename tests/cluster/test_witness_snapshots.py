@@ -144,17 +144,21 @@ def test_only_force_formats_a_late_lun(diverged):
     assert DISCARDED.encode() not in c.target.image.read_bytes()[LOG_OFFSET:], "a later start could apply the discarded updates"
 
 
-def test_the_nodes_refuse_to_choose_between_two_histories(reverted):
+@pytest.mark.parametrize("choice", ["node:n1", "the replica", "the LUN"])
+def test_the_nodes_refuse_to_choose_between_two_histories(reverted, choice):
     c, n1, n2 = reverted
     c.target.stop()
     start(c)
     n1.cli("db", "set", "apps/shop", "Number=3")
+    n1.cli("node", "pause", "n2")
     shut_down(c)
     c.target.start()
     start_until_refusal(c, "--from-witness")
-    local(n1, "quorum", "rebuild", "--from-witness", "node:n1", "--device", c.target.url)
+    source = [] if choice == "the replica" else ["--from-witness", c.target.url if choice == "the LUN" else choice]
+    local(n1, "quorum", "rebuild", *source, "--device", c.target.url)
     start(c)
-    assert number(n2) == 3
+    assert number(n2) == (2 if choice == "the LUN" else 3)
+    assert n2.status()["nodes"][1]["state_text"] == "Paused"
 
 
 def test_nodes_whose_witnesses_are_empty_name_the_rebuild(reverted):

@@ -60,12 +60,6 @@ std::vector<std::string> object_keys(const Tree& tree) {
   return keys;
 }
 
-// After a rollback of the quorum, two histories can have the same sequence numbers, and neither is the newer.
-bool has_branched(const Tree& tree, uint64_t sequence, const Tree& other) {
-  return quorum_created_ms(tree) == quorum_created_ms(other) &&
-         last_shared_update(tree, other).value_or(sequence) < sequence;
-}
-
 // Gives `replica` the evictions, the added nodes and the maintenance of the other history.
 void merge_machines(const Tree& other, Sequence now, Tree* replica) {
   Edit edit;
@@ -176,14 +170,23 @@ Transaction forget_evicted_nodes(const Tree& tree, const Configuration& fitted) 
 
 }  // namespace
 
+Result<bool> have_branched(const disk::Checkpoint& a, const disk::Checkpoint& b) {
+  Tree first;
+  Tree second;
+  RETURN_IF_ERROR(first.load(a.tree()));
+  RETURN_IF_ERROR(second.load(b.tree()));
+  return quorum_created_ms(first) == quorum_created_ms(second) &&
+         (last_shared_update(first, second).value_or(UINT64_MAX) < a.sequence() ||
+          last_shared_update(second, first).value_or(UINT64_MAX) < b.sequence());
+}
+
 Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const disk::Checkpoint* replica,
                                               NodeId self, bool force, std::vector<std::string>* notes) {
   Tree tree;
   RETURN_IF_ERROR(tree.load(source.tree()));
   Tree current;
   if (replica != nullptr) RETURN_IF_ERROR(current.load(replica->tree()));
-  const bool is_other_history = replica != nullptr && (has_branched(tree, source.sequence(), current) ||
-                                                       has_branched(current, replica->sequence(), tree));
+  HOLDFAST_TRY(const bool is_other_history, replica != nullptr ? have_branched(source, *replica) : false);
   if (is_other_history) merge_machines(tree, Sequence{replica->sequence()}, &current);
   if (is_other_history || (replica != nullptr && is_newer_state(*replica, source))) {
     if (!force) RETURN_IF_ERROR(check_running_resources(tree, current));

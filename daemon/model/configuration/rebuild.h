@@ -6,6 +6,9 @@
 
 namespace holdfast::core {
 
+// True if each state has updates that the other lacks, which happens after a rollback of the quorum.
+Result<bool> have_branched(const disk::Checkpoint& a, const disk::Checkpoint& b);
+
 // Returns `source` with the facts about machines from `replica`, if that is newer: nodes, revoked certificates,
 // the functional level, maintenance, DNS records, and resources that may still run. `replica` may be null. Adds warnings to `notes`.
 // Fails if `self` would not be a member. Without `force`, also fails if `source` lacks such a resource.

@@ -205,6 +205,7 @@ bool use_newer_log(const NodeConfig& config, Result<disk::Backup>* own) {
                       state.sequence());
   };
   bool is_newer = false;
+  const disk::Checkpoint replica = *own ? (*own)->state() : disk::Checkpoint();
   const auto witnesses = find_witnesses(config);
   const auto members = core::all_witnesses(newest_superblock(witnesses).witnesses());
   for (const auto& witness : witnesses) {
@@ -213,6 +214,8 @@ bool use_newer_log(const NodeConfig& config, Result<disk::Backup>* own) {
     if (member != members.end() && member->diverged()) continue;
     auto found = verify_quorum(witness.config);  // check_old_witnesses() reports a silent witness
     if (!found || !found->usable || (*own && age(found->state) <= age((*own)->state()))) continue;
+    // The choice of this node is also the choice between two histories.
+    if (core::have_branched(replica, found->state).value_or(true)) continue;
     *own = disk::Backup();
     *(*own)->mutable_state() = std::move(found->state);
     is_newer = true;
