@@ -197,9 +197,11 @@ std::map<std::string, std::string> add_outages(const ClusterContext& before, Nod
     outage.set_group(group);
     outage.set_cause(risk->text);
     outage.set_is_being_checked(is_unchecked);
-    warnings[group] =
-        fmt::format("group '{}' would {}: {}", group,
-                    risk->certainty == Risk::Certainty::known ? "stay offline" : "be at risk", risk->text);
+    warnings[group] = fmt::format("group '{}' would {}: {}", group,
+                                  risk->certainty != Risk::Certainty::known ? "be at risk"
+                                  : risk->is_delay ? "start only after GroupDependencyTimeout"
+                                                   : "stay offline",
+                                  risk->text);
   }
   return warnings;
 }

@@ -193,6 +193,15 @@ TEST_F(RelatedGroups, CommandsRespectRelations) {
   EXPECT_THAT(tree.get("groups/c", group::Requires), IsEmpty());
 }
 
+TEST_F(RelatedGroups, WhatIfCallsAWaitForDependenciesADelay) {
+  up = NodeSet(3);
+  report("b", ResourceState::online, 2);
+  EXPECT_EQ(set("b", "Dependencies", "a"), "");
+  apply(tree, Edit().set("groups/a", group::PersistentState, false).done());
+  EXPECT_THAT(what_if_fails("n2").warnings(),
+              ElementsAre(HasSubstr("'b' would start only after GroupDependencyTimeout")));
+}
+
 TEST_F(RelatedGroups, WhyAndWhatIfNameTheRelation) {
   up = NodeSet(3);
   report("a", ResourceState::online, 1);

@@ -49,7 +49,8 @@ std::optional<Risk> resource_risk(const Situation& now, const failover::GroupFac
 }  // namespace
 
 void keep_worst(std::optional<Risk>* worst, std::optional<Risk> other) {
-  if (other && (!*worst || other->certainty > (*worst)->certainty)) *worst = std::move(other);
+  const auto rank = [](const Risk& risk) { return std::pair(risk.certainty, !risk.is_delay); };
+  if (other && (!*worst || rank(*other) > rank(**worst))) *worst = std::move(other);
 }
 
 std::optional<Risk> quorum_risk(const ClusterContext& now, NodeSet lost, Departure how) {
@@ -159,7 +160,9 @@ std::map<NodeId, Risk> Standbys::risks_of(const failover::GroupFacts& group) con
     if (node == group.owner) continue;
     std::optional<Risk> worst;
     if (const auto wait = is_service ? awaited_on(now_, group, node) : std::nullopt)
-      worst = Risk{wait->needs_command ? known : suspected, wait->wait_text()};
+      worst = Risk{.certainty = wait->needs_command ? known : suspected,
+                   .text = wait->wait_text(),
+                   .is_delay = wait->kind == failover::Hindrance::Kind::dependency};
     keep_worst(&worst, readiness_risk(standby, wanted));
     if (const auto there = now_.snapshot().own_connectivity(group.name, node); there.severity != 0)
       keep_worst(&worst, Risk{there.current_severity > severity_at_owner ? known : suspected,

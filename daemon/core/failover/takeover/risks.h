@@ -27,9 +27,10 @@ struct Risk {
   std::string text;
   std::string next = {};  // an imperative
   bool is_of_quorum = false;
+  bool is_delay = false;  // The service starts when a wait for Dependencies has timed out.
 };
 
-// Replaces `worst` if `other` is more certain.
+// Replaces `worst` if `other` is more certain, or as certain and more than a delay.
 void keep_worst(std::optional<Risk>* worst, std::optional<Risk> other);
 
 // Returns why the remaining members would lose the quorum.

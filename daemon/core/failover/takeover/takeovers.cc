@@ -278,7 +278,10 @@ void Takeovers::Loss::judge_destination(const GroupFacts& group, const Admission
     }
   }
   if (!worst) return;
-  if (!admission) worst->certainty = known;
+  if (!admission) {
+    worst->certainty = known;
+    worst->is_delay = false;
+  }
 
   std::vector<std::string> reasons;
   bool has_standby = false;
@@ -335,9 +338,11 @@ void Takeovers::Loss::spread_failovers() {
 std::optional<Risk> Takeovers::Loss::inherited_risk(const std::string& needed) {
   std::optional<Risk> risk = fate_of(needed).takeover.risk;
   if (risk && risk->certainty != unchecked)
-    risk = Risk{risk->certainty,
-                fmt::format("the needed group '{}' {} be down without node '{}'", needed,
-                            risk->certainty == known ? "would" : "may", node_name(tree_, lost_.lowest()))};
+    risk = Risk{
+        .certainty = risk->certainty,
+        .text = fmt::format("the needed group '{}' {} be down without node '{}'", needed,
+                            risk->certainty == known ? "would" : "may", node_name(tree_, lost_.lowest())),
+        .is_delay = risk->is_delay};
   return risk;
 }
 
@@ -365,11 +370,16 @@ const Takeovers::Loss::Fate& Takeovers::Loss::fate_of(const std::string& name) {
   }
   if (!fate.restarts) return fate;
   for (const auto& dependency : group.dependencies)
-    if (tree_.get("cluster", cluster::GroupDependencyTimeout) != 0)
-      keep_worst(&risk, inherited_risk(failover::group_on(tree_, dependency, node)));
+    if (tree_.get("cluster", cluster::GroupDependencyTimeout) != 0) {
+      auto wait = inherited_risk(failover::group_on(tree_, dependency, node));
+      if (wait) wait->is_delay = true;
+      keep_worst(&risk, std::move(wait));
+    }
   if (fate.takeover.moves) return fate;
   if (const auto wait = awaited_on(now_, group, node))
-    keep_worst(&risk, Risk{wait->needs_command ? known : suspected, "the group " + wait->wait_text()});
+    keep_worst(&risk, Risk{.certainty = wait->needs_command ? known : suspected,
+                           .text = "the group " + wait->wait_text(),
+                           .is_delay = wait->kind == failover::Hindrance::Kind::dependency});
   if (const Fitness here = failover::permission_to_start(tree_, tree_.resources_of(name), node, now_.wall_ms);
       !here.ok())
     keep_worst(&risk,
