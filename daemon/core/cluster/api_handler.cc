@@ -359,7 +359,8 @@ void ApiHandler::start(Call call) {
   call.planned_on = around_.updates.committed();
   CommandContext with = context(call.who);
   if (!call.plan) {
-    if (is_in(call.command.verb(), std::array{api::Command::NODE_STOP, api::Command::NODE_PAUSE}))
+    if (is_in(call.command.verb(),
+              std::array{api::Command::NODE_STOP, api::Command::NODE_PAUSE, api::Command::NODE_EVICT}))
       with.live = around_.core.live_facts();
     auto plan = plan_expected_command(around_.core.tree(), call.command, with);
     return order(std::move(call), std::move(plan));

@@ -364,7 +364,11 @@ Status Planner::node_evict() {
     return refuse(ErrorCode::busy, "the node is up",
                   fmt::format("Add --force, or stop the node first: holdfast node stop {}", node.name));
   // --force does not apply, because only a rebuild could start the cluster again.
-  if (majority_needs(tree_, context_.members, node.id))
+  ClusterContext now = situation();
+  now.live = context_.live;  // The database gets a broken path only after a second.
+  if (majority_needs(tree_, context_.members, node.id) ||
+      (is_in(witness_on(node.name), witnesses_of(tree_)) && context_.members.contains(node.id) &&
+       quorum_risk(now, NodeSet::of(node.id), Departure::stop)))
     return refuse(ErrorCode::busy, "the quorum needs the witness on this node",
                   fmt::format("Move the witness first: {}", set_command_without(tree_, node.id)));
   require_same_majority(tree_, node.id, &edit_);
