@@ -68,7 +68,7 @@ def test_a_resource_whose_only_owner_is_omitted_stays_offline(pair):
     assert n1.json("db", "get", "resources/web-srv")["PossibleOwners"] == ["n2"]
     delete_web(n1)
     assert "stays offline" in n1.cli("--yes", "backup", "restore", backup, "--node", "n2=").stderr
-    assert n1.json("db", "get", "resources/web-srv")["PersistentState"] == 0
+    assert n1.json("db", "get", "resources/web-srv")["StartHolds"] == ["owner"]
 
 
 def test_a_rebuild_remembers_a_failed_stop(monkeypatch):

@@ -152,7 +152,7 @@ def test_a_group_does_not_start_a_resource_that_waits_for_its_files(pair):
     assert any("backup restore" in warning for warning in n1.status()["warnings"])
     n1.cli("group", "offline", "shop")
     assert "interrupted restore" in n1.cli("--wait", "0", "group", "online", "shop", "--node", "n1").stdout
-    assert stored(n1, "resources/shop")["PersistentState"] == 0
+    assert stored(n1, "resources/shop")["StartHolds"] == ["files"]
     restore(n1, backup)
     wait_for("the program runs", lambda: pid_of(pair, "shop"))
     assert n1.sh(f"cat {FILE}") == "good"

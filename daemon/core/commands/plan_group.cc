@@ -3,6 +3,7 @@
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "core/failover/placement/policy.h"
+#include "model/condition/holds.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
 #include "model/state/retries.h"
@@ -205,6 +206,8 @@ void Planner::check_failback_window(const std::string& key) {
 
 // A resource that waits for a restore would start with the files that its node happens to have.
 void Planner::follow_group(const std::string& resource) {
+  if (const HoldText hold = describe_hold(tree_, resource); !hold.cause.empty())
+    add_remark(hold.cause + ". " + hold.next);
   if (!tree_.get(resource_path(resource), resource::AwaitsFiles)) return want_online(resource, std::nullopt);
   add_remark(fmt::format("resource '{}' stays offline until you repeat the interrupted restore", resource));
 }

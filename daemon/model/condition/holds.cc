@@ -52,7 +52,7 @@ HoldText describe_hold(const Tree& tree, const std::string& resource) {
     return {subject + "is kept offline, because all its possible owners were evicted",
             fmt::format("Name its nodes with: holdfast resource set {} PossibleOwners=NODES", name)};
   if (has_hold(tree, resource, hold::files))
-    return {subject + "is kept offline until a restore has stored its files",
+    return {subject + "is kept offline until 'backup restore' has stored its files",
             "Repeat the interrupted restore, or start without the files: holdfast resource online " + name};
   return {
       fmt::format("{}has lost its stored files, and starts only on its last owner{}", subject,

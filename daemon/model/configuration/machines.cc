@@ -62,19 +62,19 @@ std::vector<std::string> fit_to_machines(Configuration* wanted, const Tree& then
     return items_of(wanted->cluster, field) != present.get("cluster", field);
   };
   for (const auto& field : fence_settings) rename(wanted->cluster, field, true);
-  const auto is_same_machine = [&](const NodeRecord& node) {
-    return node_named(present, present_name(node.name)) == node.id;
-  };
+  NodeSet described;  // the present machines that the settings of `then` were written for
+  for (const auto& node : all_nodes(then))
+    if (node_named(present, present_name(node.name)) == node.id) described.add(node.id);
   if (std::ranges::none_of(fence_settings, differs)) return warnings;
   if (!is_same_cluster) {
     warnings.emplace_back(
         "The fence settings come from another cluster. Check that FenceOptions addresses the present "
         "machines");
-  } else if (node_ids(then) != node_ids(present) || !std::ranges::all_of(all_nodes(then), is_same_machine)) {
+  } else if (described != node_ids(present)) {
     for (const auto& field : fence_settings)
       wanted->cluster[std::string(field.name)] = list_value(present.get("cluster", field));
     warnings.emplace_back(
-        "A node has been replaced, added or evicted, so FenceAgents, FenceOptions and FenceSecrets stay as "
+        "A node has been replaced or added, so FenceAgents, FenceOptions and FenceSecrets stay as "
         "they are");
   }
   return warnings;

@@ -140,6 +140,8 @@ def shown_online(status: dict, service: str) -> set[str]:
 
 
 def is_refusal(command: Command, outcome: Outcome) -> bool:
+    if len(outcome.step.commands) > 1 and "by another command" in command.error.get("message", ""):
+        return False  # The order was committed, and the concurrent command has replaced it.
     if command.status == 1 and command.verb in STARTING_VERBS:
         faults = any(node.broken or node.cut_links for node in outcome.after.nodes.values())
         config = outcome.after.config

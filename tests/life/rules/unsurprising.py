@@ -34,7 +34,7 @@ class Unsurprising(Undisturbed):
         named = {effect["object"].partition("@")[0] for effect in command.output["effects"] if effect["kind"] == "stops"}
         yield from (f"'{command}' stopped {name}, and did not say so" for name in sorted(stopped - named))
         mark = self.history.mark_of(command)
-        has_other_machines = bool(mark) and command.verb != "apply" and node_ids(mark.config.nodes) != node_ids(old.nodes)
+        has_other_machines = bool(mark) and command.verb != "apply" and not node_ids(old.nodes) <= node_ids(mark.config.nodes)
         earlier, later = facts(old, has_other_machines), facts(new, has_other_machines)
         yield from (f"'{command}' changed {name}" for name, value in earlier.items() if later.get(name, value) != value)
 
