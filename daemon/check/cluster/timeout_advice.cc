@@ -1,5 +1,6 @@
 // Compares HeartbeatTimeoutMs with the gaps between heartbeats that the nodes have seen.
 #include <algorithm>
+#include <utility>
 
 #include "base/text/counted.h"
 #include "check/cluster/check_node.h"
@@ -12,11 +13,19 @@ namespace {
 // A timeout is too short below twice the longest gap, and a suggestion has twice that margin.
 constexpr uint64_t thin_factor = 2, suggested_factor = 4;
 
-uint64_t suggested_timeout_ms(uint64_t gap_ms) {
+std::string settings_for(const core::Timing& present, uint64_t timeout_ms) {
+  return core::settings_for_timeout(present, Duration::milliseconds(static_cast<int64_t>(timeout_ms)));
+}
+
+uint64_t suggested_timeout_ms(const core::Timing& present, uint64_t gap_ms) {
   constexpr uint64_t step_ms = 100;
-  return std::clamp<uint64_t>((gap_ms * suggested_factor + step_ms - 1) / step_ms * step_ms,
-                              core::timing_least.heartbeat_timeout.ms(),
-                              core::timing_most.heartbeat_timeout.ms());
+  auto ms = std::clamp<uint64_t>((gap_ms * suggested_factor + step_ms - 1) / step_ms * step_ms,
+                                 core::timing_least.heartbeat_timeout.ms(),
+                                 core::timing_most.heartbeat_timeout.ms());
+  // The other timing properties cannot follow the longest timeouts.
+  while (std::cmp_greater(ms, present.heartbeat_timeout.ms()) && settings_for(present, ms).empty())
+    ms -= step_ms;
+  return ms;
 }
 
 std::string period_text(uint64_t ms) {
@@ -49,14 +58,14 @@ void advise_on_timeout(const std::vector<CheckedNode>& nodes, CheckReport* repor
   report->remarks.push_back(fmt::format(
       "The longest gap between heartbeats was {} ms, from {} to {}, in the last {}. The timeout is {} ms",
       gap.gap_ms(), sender_of(worst->status), worst->name, period_text(gap.observed_ms()), gap.timeout_ms()));
-  const uint64_t suggested = suggested_timeout_ms(gap.gap_ms());
   core::Timing present;
   for (const auto& timing : core::timing_properties)
     if (const auto* property =
             client::find_named(worst->status.cluster_properties(), std::string(timing.name)))
       present.*timing.member = Duration::milliseconds(to_number<int64_t>(property->value()).value_or(0));
-  const std::string settings =
-      core::settings_for_timeout(present, Duration::milliseconds(static_cast<int64_t>(suggested)));
+  present.heartbeat_timeout = Duration::milliseconds(static_cast<int64_t>(gap.timeout_ms()));
+  const uint64_t suggested = suggested_timeout_ms(present, gap.gap_ms());
+  const std::string settings = settings_for(present, suggested);
   if (settings.empty()) return;
   const std::string command = "holdfast cluster set " + settings;
   if (gap.gap_ms() * thin_factor > gap.timeout_ms() && suggested > gap.timeout_ms())

@@ -103,7 +103,8 @@ TEST(TimeoutAdvice, ALongerTimeoutNeedsOneGapAndAShorterTimeoutAWeekOnAllNodes) 
   EXPECT_THAT(timeout_advice(120, 500, 3), EndsWith("The timeout is 500 ms"));
   EXPECT_THAT(timeout_advice(500, 1000, 3), EndsWith("The timeout is 1000 ms"));
   EXPECT_THAT(timeout_advice(510, 1000, 0), EndsWith("HeartbeatTimeoutMs=2100"));
-  EXPECT_THAT(timeout_advice(16000, 20000, 0), EndsWith("HeartbeatTimeoutMs=30000"));
+  EXPECT_THAT(timeout_advice(16000, 20000, 0),
+              EndsWith("HeartbeatTimeoutMs=29500 QuorumStallMaxMs=60000 UpdateTimeoutMs=29500"));
   EXPECT_THAT(timeout_advice(16000, 30000, 0), EndsWith("The timeout is 30000 ms"));
   EXPECT_TRUE(validate_nodes(sound()).remarks.empty());  // earlier releases
 }
