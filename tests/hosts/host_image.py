@@ -10,7 +10,7 @@ import tempfile
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "lab"))
-from holdfast_lab import config, images  # noqa: E402
+from holdfast_lab import config, images, platforms  # noqa: E402
 from support import ROOT, Failure, tool  # noqa: E402
 
 BUILD = Path(os.environ.get("HOLDFAST_BUILD", ROOT / "build/release")).resolve()
@@ -26,7 +26,7 @@ PACKAGES = (
     "systemd", "systemd-sysv", "dbus", "iproute2", "iputils-ping", "procps", "psmisc", "e2fsprogs", "nftables", "curl", "locales",
     "openssh-server", "needrestart", "unattended-upgrades", "resource-agents", "postgresql", "mariadb-server", "nginx",
     "python3-psycopg2", "python3-pymysql",  # for writer.py
-    "libncursesw6", *(name for name in images.ROOT_PACKAGES if name.startswith("lib")),  # for Holdfast
+    "libncursesw6", *(name for name in platforms.ROOT_PACKAGES if name.startswith("lib")),  # for Holdfast
 )
 
 #: Runs in mmdebstrap. Arguments: the root, the directory for .deb files, and the packages to keep there.

@@ -84,7 +84,13 @@ def lab_options(request: pytest.FixtureRequest) -> dict[str, Any]:
 
 
 @pytest.fixture(scope="module")
-def lab(request: pytest.FixtureRequest, lab_options: dict[str, Any]) -> Iterator[Lab]:
+def start_lab() -> Callable[[Lab], object]:
+    """Boots a new lab. A module overrides this fixture to give its machines more devices, or another order."""
+    return Lab.start
+
+
+@pytest.fixture(scope="module")
+def lab(request: pytest.FixtureRequest, lab_options: dict[str, Any], start_lab: Callable[[Lab], object]) -> Iterator[Lab]:
     """A booted lab as the module's LAB says; "product": True lays the build under test over the nodes.
 
     With "keep", the lab outlives pytest, and the next run with the same "name" uses it again.
@@ -97,7 +103,7 @@ def lab(request: pytest.FixtureRequest, lab_options: dict[str, Any]) -> Iterator
     made = Lab.attach(wanted["name"]) if wanted.get("name") in Lab.running() else Lab(**wanted)
     with contextlib.nullcontext() if wanted.get("keep") else made:
         try:
-            made.start()
+            start_lab(made)
         except BaseException:
             made.dump(_artifacts(request.module.__name__ + "-boot"))
             raise

@@ -26,8 +26,8 @@ ARTIFACTS = Path(os.environ.get("HOLDFAST_ARTIFACTS", str(REPOSITORY / "build" /
 SLOW_TEST_SECONDS = float(os.environ.get("HOLDFAST_LAB_SLOW", "300"))
 MIRROR = os.environ.get("HOLDFAST_MIRROR", "http://deb.debian.org/debian")
 SECURITY_MIRROR = os.environ.get("HOLDFAST_SECURITY_MIRROR", "http://deb.debian.org/debian-security")
-#: Each release of Debian that guests can have, with its kernel and its PostgreSQL.
-RELEASES = {"bookworm": ("6.1", 15), "trixie": ("6.12", 17)}
+#: Each release of Debian that guests can have, with the versions of its kernel, its PostgreSQL and its libfmt.
+RELEASES = {"bookworm": ("6.1", 15, 9), "trixie": ("6.12", 17, 10)}
 #: They have that of this machine: what is built here runs in them.
 SUITE = platform.freedesktop_os_release().get("VERSION_CODENAME", "")
 if SUITE not in RELEASES:
@@ -35,7 +35,7 @@ if SUITE not in RELEASES:
 #: What the guests boot: Debian 12 has the kernels 6.1, 6.12, `backports`, the newest one there is for Debian 13, and `debug`, a 6.1 that
 #: watches itself and is several times slower.
 KERNEL = os.environ.get("HOLDFAST_LAB_KERNEL", RELEASES[SUITE][0])
-POSTGRESQL = RELEASES[SUITE][1]
+POSTGRESQL, FMT = RELEASES[SUITE][1:]
 #: KASAN needs an eighth of the memory for its shadow, and keeps for a while what was freed.
 MEMORY_TIMES = 3 if KERNEL == "debug" else 1
 #: The default for `clock_divisor` of a lab.

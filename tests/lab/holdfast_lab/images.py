@@ -23,36 +23,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from . import config, debug_kernel
-
-ROOT_PACKAGES = (
-    "openssh-client", "openssh-server",
-    "systemd", "systemd-sysv", "dbus", "udev", "kmod", "iproute2", "iputils-ping", "iputils-arping",
-    "e2fsprogs", "xfsprogs", "open-iscsi", "sg3-utils", "util-linux", "procps", "psmisc", "python3",
-    "libiscsi7", "liburing2", "libnl-3-200", "libnl-route-3-200", "libprotobuf-lite32", "libsqlite3-0", "libarchive13", "libssl3",
-    "libcivetweb1", "libfmt9",
-    "libncurses6", "ca-certificates",
-    "netcat-openbsd", "nftables", "dmsetup", "strace", "openssl", "nfs-kernel-server", "fio", "fdisk",
-    "multipath-tools",
-    # What test_agents.py runs under the cluster.
-    "lvm2", "mdadm", "thin-provisioning-tools", "quota", "resource-agents", f"postgresql-{config.POSTGRESQL}", "nginx-light", "apache2", "rsync", "wget",
-    # And test_containers.py.
-    "podman", "docker.io",
-    # And test_neighbours.py.
-    "chrony",
-    # And test_stacks.py.
-    "cryptsetup-bin", "samba", "smbclient", "cifs-utils",
-    # The target's commands in the manual.
-    "targetcli-fb",
-    # The commands of the NVMe guide.
-    "nvme-cli",
-)  # fmt: skip
+from .platforms import PLATFORMS, Platform
 
 #: The image for `Lab(servers=True)` also has the packages that the guides install.
 SERVER_PACKAGES = ("dkms", "pahole", "linux-headers-cloud-amd64", "postgresql", "mariadb-server", "libvirt-daemon-system", "qemu-system-x86", "libxml2-utils")
 SERVER_NOT_AT_BOOT = ("mariadb", "libvirtd", "libvirt-guests", "nfs-server")
-
-#: The image of an NVMe target. Its reservations need a newer kernel than the nodes have.
-NVME_TARGET_PACKAGES = ("kmod", "iproute2", "procps")
 
 #: Files of packages that nothing here needs: what PostgreSQL compiles queries with is bigger than PostgreSQL.
 LEFT_OUT = (
@@ -88,14 +63,6 @@ MASKED_UNITS = (
     "rpcbind.socket", "rpc-statd.service", "rpc-statd-notify.service", "rpc-gssd.service", "nfs-client.target", "run-rpc_pipefs.mount",
     "multipathd.service", "multipathd.socket", "systemd-boot-system-token.service", "systemd-ask-password-console.path", "systemd-ask-password-wall.path",
 )  # fmt: skip
-
-#: Packages of the kernels that guests can boot: HOLDFAST_LAB_KERNEL says which. The one called `debug` is built here.
-KERNELS = {
-    "6.1": r"^linux-image-6\.1\.0-[0-9]+-cloud-amd64$",
-    "6.12": r"^linux-image-6\.12\.[0-9]+\+deb1[23]-cloud-amd64(-unsigned)?$",
-    "backports": r"^linux-image-[7-9]\.[0-9.]+\+deb1[34]-cloud-amd64(-unsigned)?$",
-    "debug": debug_kernel.KEY,
-}
 
 #: Runs inside mmdebstrap, with the package lists of the new root, so that the host's own sources do not matter.
 CUSTOMIZE_HOOK = r"""
@@ -178,14 +145,15 @@ def _install(temporary: Path, target: Path) -> None:
     temporary.rename(target)
 
 
-def build_system(refresh: bool = False, servers: bool = False, nvme_target: bool = False) -> Path:
+def build_system(platform: Platform, refresh: bool = False, servers: bool = False) -> Path:
     """Kernel and Debian root; `refresh` rebuilds with today's packages."""
-    packages = NVME_TARGET_PACKAGES if nvme_target else ROOT_PACKAGES + (SERVER_PACKAGES if servers else ())
-    kernel = "backports" if nvme_target else config.KERNEL
+    packages = platform.packages + (SERVER_PACKAGES if servers else ())
+    kernel = platform.kernel
+    pattern = debug_kernel.KEY if kernel == "debug" else platform.kernel_package
     not_at_boot = NOT_AT_BOOT + (SERVER_NOT_AT_BOOT if servers else ())
-    key = _digest(config.SUITE, config.MIRROR, "\n".join((*packages, *LEFT_OUT, *not_at_boot)), CUSTOMIZE_HOOK, KERNELS[kernel])
+    key = _digest(config.SUITE, config.MIRROR, "\n".join((*packages, *LEFT_OUT, *not_at_boot)), CUSTOMIZE_HOOK, pattern)
     target = config.CACHE / f"system-{key}"
-    with locked("system"):
+    with locked(target.name):
         if target.exists() and not refresh:
             return target
         work = Path(tempfile.mkdtemp(prefix="build-", dir=config.CACHE))
@@ -193,7 +161,7 @@ def build_system(refresh: bool = False, servers: bool = False, nvme_target: bool
             os.chmod(work, 0o755)  # apt fetches as a user of its own
             hook = work / "hook.sh"
             built = debug_kernel.build() if kernel == "debug" else ""
-            text = CUSTOMIZE_HOOK.replace("{pattern}", KERNELS[kernel]).replace("{built}", str(built))
+            text = CUSTOMIZE_HOOK.replace("{pattern}", pattern).replace("{built}", str(built))
             hook.write_text(text.replace("{not_at_boot}", " ".join(not_at_boot)))
             out = work / "out"
             out.mkdir()
@@ -304,9 +272,9 @@ def _forget_old(kept: Path) -> None:
             shutil.rmtree(path, ignore_errors=True)
 
 
-def build(refresh: bool = False, servers: bool = False, nvme_target: bool = False) -> Images:
+def build(refresh: bool = False, servers: bool = False, platform: str = "default") -> Images:
     """Everything needed to boot, from the cache where possible."""
-    system = build_system(refresh, servers, nvme_target)
+    system = build_system(PLATFORMS[platform], refresh, servers)
     _forget_old(system)
     _forget_old(build_initramfs(system).parent)
     return Images(

@@ -79,11 +79,12 @@ class Lab:
         servers: bool = False,
         nvme: bool = False,
         clock_divisor: int = config.CLOCK_DIVISOR,
+        platform: str = "default",
     ) -> None:
         """`luns` are sizes in MiB, LUN 0 (quorum) first; `storage_nets` have portals, the last network by default; `boot_words` are
         arguments of the nodes' kernels. With `servers`, nodes keep their root file system and run Debian's own storage units.
         With `nvme`, the target also offers each LUN as an NVMe namespace. Under emulation, the clocks of all guests run `clock_divisor`
-        times slower than the host's."""
+        times slower than the host's. `platform` is a name in platforms.py."""
         if os.geteuid() != 0:
             raise LabError("the lab needs root (network namespaces, taps)")
         self.name = name or f"hf{secrets.token_hex(3)}"
@@ -102,6 +103,7 @@ class Lab:
             "servers": servers,
             "nvme": nvme,
             "clock_divisor": clock_divisor,
+            "platform": platform,
         }
         self._closed = False
         self._guardian: subprocess.Popen[bytes] | None = None
@@ -142,7 +144,7 @@ class Lab:
                 (self.run_dir / "lab.json").write_text(json.dumps(d))
                 if not d["keep"]:
                     self._guard()
-            self.images = images.build(servers=bool(d["servers"]))
+            self.images = images.build(servers=bool(d["servers"]), platform=str(d["platform"]))
             self.accel = accelerator.choose(self.images)
             if create:
                 self.network.create()
@@ -176,7 +178,7 @@ class Lab:
         spec = Spec("storage", "storage", STORAGE_MEMORY, nics("storage", STORAGE_HOST, storage_nets), "")
         spec.disks.append(disk("storage.disk", "persist", 64, ext4=True))
         spec.disks += [disk(f"lun{lun.number}.img", f"lun{lun.number}", lun.megabytes) for lun in luns]
-        kind, system = (NvmeStorage, images.build(nvme_target=True)) if d["nvme"] else (Storage, self.images)
+        kind, system = (NvmeStorage, images.build(platform="nvme-target")) if d["nvme"] else (Storage, self.images)
         self.storage = kind(
             spec, self.network, system, self.accel, self.run_dir, self.state_dir, luns=luns, initiators=[_initiator(n) for n in names], nets=storage_nets,
             backend=str(d["backend"]),

@@ -51,6 +51,8 @@ class Spec:
     iqn: str
     disks: list[Disk] = field(default_factory=list)
     boot_words: str = ""
+    #: More arguments of QEMU, such as an adapter or a watchdog. They apply from the next power-on.
+    devices: list[str] = field(default_factory=list)
 
 
 def make_disk(path: Path, megabytes: int, ext4: bool = False) -> None:
@@ -150,7 +152,7 @@ class Machine:
                 "-netdev", f"tap,id=net-{nic.net},ifname={nic.tap},script=no,downscript=no,vhost=off",
                 "-device", f"virtio-net-pci,id=nic-{nic.net},netdev=net-{nic.net},mac={nic.mac},romfile=",
             ]  # fmt: skip
-        return self.network.enter(accelerator.clock_prefix(self.clock_divisor, self._lab_created_at) + argv)
+        return self.network.enter(accelerator.clock_prefix(self.clock_divisor, self._lab_created_at) + argv + self.spec.devices)
 
     @property
     def running(self) -> bool:
