@@ -22,7 +22,10 @@ enum error_kind error_kind_of(struct bio *bio)
 	/* A discard promises nothing about the contents, and many disks refuse it. */
 	if (bio_op(bio) == REQ_OP_DISCARD)
 		return ERROR_IGNORED;
-	return op_is_write(bio_op(bio)) ? ERROR_WRITE : ERROR_READ;
+	if (op_is_write(bio_op(bio)))
+		return ERROR_WRITE;
+	/* A read-ahead may fail on a healthy disk, and MD changes nothing after that. */
+	return bio->bi_opf & REQ_RAHEAD ? ERROR_IGNORED : ERROR_READ;
 }
 
 void errors_add(struct gate_errors *errors, enum error_kind kind)

@@ -146,6 +146,32 @@ def test_a_stalled_disk_does_not_delay_another_gate(lab, node, grant):
     assert exit_status(node, "burst") != 0
 
 
+def test_a_failed_read_ahead_drops_no_half(lab, node, grant):
+    """A suspended device, such as a multipath map that gets a new path, fails every read-ahead. MD passes them on since Linux 6.12."""
+    assert grant.ask("renew 600000 900000") == "ok"
+    disk, halves = grant.disk, []
+    for number, name in enumerate("ab"):
+        node.check(f"dmsetup create path-{name} --table '0 65536 linear {disk} {65536 * number}'")
+        grant.disk = f"/dev/mapper/path-{name}"
+        halves.append(grant.gate(name))
+    node.check(f"yes | mdadm --create /dev/md0 --run --level=1 --raid-devices=2 --bitmap=none --assume-clean {' '.join(halves)}", timeout=60)
+    node.check("dmsetup create mirror --table '0 32768 holdfast-mirror /dev/md0 60000' && udevadm settle", timeout=60)
+    try:
+        numbers = [node.check(f"dmsetup info -c --noheadings -o major,minor {half}").strip() for half in halves]
+        node.check(f"dmsetup message mirror 0 watch {numbers[0]} 0 {numbers[1]} 0")
+        read_ahead = "import os, sys; os.posix_fadvise(os.open(sys.argv[1], os.O_RDONLY), 1 << 20, 1 << 20, os.POSIX_FADV_WILLNEED); os.system('dmsetup resume --noudevsync path-a path-b')"
+        for device in "/dev/mapper/mirror", *halves:
+            node.check("dmsetup suspend --noflush --nolockfs path-a path-b")
+            node.check(["python3", "-c", read_ahead, device])
+            assert node.check("dmsetup status mirror").split()[3] == "open", device
+        node.check(WRITE.format(gate="/dev/mapper/mirror", at=1))
+        node.check(f"dmsetup message a 0 close; ! dd if={halves[0]} of=/dev/null bs=4096 count=1 iflag=direct")
+        assert node.check("dmsetup status mirror").split()[3] == "held", "an ordinary read must still count"
+    finally:
+        node.check("dmsetup resume path-a path-b; dmsetup message mirror 0 close; dmsetup remove --retry mirror; mdadm --stop /dev/md0; "
+                   f"dmsetup remove --retry a b path-a path-b; dd if=/dev/zero of={disk} bs=4k count=2 oflag=direct", timeout=60)
+
+
 def test_a_bridge_gets_no_panic_notification(node, grant):
     if node.run("modprobe -a bridge 8021q").rc != 0:
         pytest.skip("this kernel has no bridges or VLANs")
