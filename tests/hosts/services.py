@@ -82,7 +82,7 @@ class Nginx(Service):
 class Database(Service):
     """Has the user and the database `app`, with the table `written` and the stored procedure `add_row`."""
 
-    template_parameters = move_parameters = ""
+    move_parameters = ""
     client_command: str  # Reads SQL from standard input, and prints rows without headings.
 
     def __init__(self, site: Site) -> None:
@@ -101,7 +101,7 @@ class Database(Service):
         first.write(f"/root/{self.kind}.toml", text.replace('Dependencies = ["{group}-disk"]', 'Device = "{Device}"') + "\n")
         self.device = self.site.add_disk(megabytes)
         first.sh(f"holdfast group create {self.group} --yes --template /root/{self.kind}.toml Address={self.address} Device={self.device} "
-                 f"{self.template_parameters} {parameters}")
+                 f"{parameters}")
 
     def move_data(self) -> None:
         done = self.site.nodes[0].run(f"holdfast group prepare {self.group} --move-data {self.move_parameters} --yes --json")
@@ -145,7 +145,7 @@ class PostgreSQL(Database):
     kind, group, address = "postgresql", "db", f"{NET}.80"
     unit, program = f"postgresql@{POSTGRESQL}-main", f"/usr/lib/postgresql/{POSTGRESQL}/bin/postgres"
     config_directory, original_data = f"/etc/postgresql/{POSTGRESQL}/main", f"/var/lib/postgresql/{POSTGRESQL}/main"
-    template_parameters, move_parameters = f"Version={POSTGRESQL}", f"Clients={NET}.0/24"
+    move_parameters = f"Clients={NET}.0/24"
     _psql = f"/usr/lib/postgresql/{POSTGRESQL}/bin/psql -qAt -v ON_ERROR_STOP=1"
     client_command = f"PGPASSWORD=secret PGCONNECT_TIMEOUT=3 {_psql} -h {address} -U app"
 

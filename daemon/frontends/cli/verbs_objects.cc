@@ -153,11 +153,10 @@ void add_node_verbs(CLI::App* root, Registry& r) {
 void add_group_verbs(CLI::App* root, Registry& r) {
   CLI::App* group = r.noun(root, "group", "Manage groups, which contain the resources that move together");
   std::shared_ptr<ChangeOptions> o;
-  auto* v = change(
-      r, group, "create", "Create a group",
-      "  holdfast group create web PreferredOwners=n1,n2 AutoFailbackType=1\n"
-      "  holdfast group create db --template postgresql Version=15 Device=naa.6001405… Address=192.0.2.80",
-      &o, group_create);
+  auto* v = change(r, group, "create", "Create a group",
+                   "  holdfast group create web PreferredOwners=n1,n2 AutoFailbackType=1\n"
+                   "  holdfast group create db --template postgresql Device=naa.6001405… Address=192.0.2.80",
+                   &o, group_create);
   v->add_option("--template", o->from_template,
                 "Create the resources of this template. Give its parameters as properties")
       ->option_text("NAME");

@@ -68,8 +68,11 @@ Result<Template::Parameter> parameter_of(const std::string& file, const std::str
         file, node.source().begin.line,
         fmt::format("parameter '{}' must be a string or {{ help = \"…\", default = \"…\" }}, found {}", name,
                     toml_spelling(node))));
-  return Template::Parameter{name, help->get(), (*table)["default"].value<std::string>(),
-                             choices_in == nullptr ? "" : choices_in->get()};
+  Template::Parameter out{name, help->get(), (*table)["default"].value<std::string>(),
+                          choices_in == nullptr ? "" : choices_in->get()};
+  if (const auto choices = names_in(out.choices_in); !out.standard && choices.size() == 1)
+    out.standard = choices.front();
+  return out;
 }
 
 using Values = std::map<std::string, std::string>;
@@ -103,6 +106,8 @@ Result<std::string> replace(const std::string& text, const Values& values, bool 
 
 Error not_given(const Template& from, const Template::Parameter& parameter, const Values& given) {
   std::string advice = fmt::format("Add {}=VALUE", parameter.name);
+  if (const auto choices = names_in(parameter.choices_in); !choices.empty())
+    advice += fmt::format(" (installed: {})", in_one_line(join(choices)));
   for (const auto& [name, value] : given)
     if (std::ranges::count(from.parameters, name, &Template::Parameter::name) == 0 &&
         !nearest_word(name, {parameter.name}).empty())

@@ -14,7 +14,8 @@ struct Template {
   struct Parameter {
     std::string name, help;
     std::optional<std::string> standard;  // Absent if the parameter is required.
-    std::string choices_in = {};          // A directory whose entries are the expected values.
+    // A directory whose entries are the expected values. Its only entry is the default.
+    std::string choices_in = {};
   };
   std::string name, file;
   std::string about;  // The comment at the top of the file.

@@ -53,6 +53,25 @@ TEST(Templates, FillsInWhatIsGivenAndItsDefaults) {
   EXPECT_NE(made.error().text().find("Cannot use 'Verson'"), std::string::npos) << made.error().text();
 }
 
+TEST(Templates, TakeTheOnlyInstalledChoice) {
+  std::string installed = std::filesystem::temp_directory_path() / "holdfast-choices.XXXXXX";
+  ASSERT_NE(mkdtemp(installed.data()), nullptr);
+  const auto create = [&] {
+    const std::string source = fmt::format(R"([parameters]
+Version = {{ help = "version", choices_in = "{}" }}
+[groups."{{group}}"]
+Description = "{{Version}}")",
+                                           installed);
+    return fill_in(parse_template(source, "app.toml").value(), "app", {});
+  };
+  EXPECT_FALSE(create());
+  std::filesystem::create_directory(installed + "/17");
+  EXPECT_EQ(core::display(create().value().groups.at("app").at("Description")), "17");
+  std::filesystem::create_directory(installed + "/15");
+  EXPECT_EQ(create().error().hint.find("Add Version=VALUE (installed: 15, 17)"), 0);
+  std::filesystem::remove_all(installed);
+}
+
 TEST(Templates, TakeTheUnitOfAnotherDistribution) {
   const auto one = find_template(packaged + "postgresql.toml");
   ASSERT_TRUE(one);
