@@ -205,7 +205,7 @@ void Node::sample(ApiService::Snapshot tree, Sequence sequence) {
       auto checked = preflight_.checked_among(std::move(sample.versions));
       runtime_.deliver(core::ReadinessChecked{
           preflight_.with(std::move(sample.unreachable), measured.second, sample.fingerprint, uptime_now()),
-          preflight_.take_reported_off(), preflight_.notes(), std::move(checked), sample.unchecked_nodes});
+          preflight_.take_devices_to_test(), preflight_.notes(), std::move(checked), sample.unchecked_nodes});
     }
     // A sample reads all groups, so a large cluster samples less often.
     quick_pause_ = std::clamp(Duration::milliseconds(4) * static_cast<int64_t>(sample.groups),

@@ -157,6 +157,19 @@ def test_the_check_tests_each_device_and_the_credentials_stay_secret():
         assert [name for name, text in outputs.items() if "MARKED" in text] == []
 
 
+def test_a_check_that_reaches_the_device_ends_the_pause_after_a_failure():
+    with Cluster(2) as cluster:
+        n1, agent = cluster.nodes[0], cluster.folder / "fence_vmware_rest"
+        agent.write_text("#!/bin/sh\nexit 1\n")
+        agent.chmod(0o755)
+        n1.cli("cluster", "set", f"FenceAgents={agent}", "FenceOptions=n1:plug=1,n2:plug=2")
+        wait_for("both tests have failed", lambda: all(n1.json("db", "get", f"nodes/{number}").get("FenceTestProblem") for number in (1, 2)), 30)
+        agent.write_text("#!/bin/sh\nexit 0\n")
+        findings, report = power_findings(n1)
+        assert findings == [] and json.dumps(report).count("fence_vmware_rest reports a suspended machine as off") == 2
+        wait_for("both devices are trusted", lambda: is_trusted(n1, 1) and is_trusted(n1, 2), 30)
+
+
 def test_a_replaced_node_inherits_no_fence_device():
     with Cluster(2) as cluster, fenced(cluster) as bmcs:
         n1, n2 = cluster.nodes

@@ -12,7 +12,8 @@ bool PowerSwitch::act(const std::string& verb, std::istream& words) {
   if (verb == "power-switch") {
     is_healed_ = false;
     words >> mode_;
-    constexpr std::string_view modes[] = {"works", "slow", "fails", "hangs", "ignores-off", "always-off"};
+    constexpr std::string_view modes[] = {"works",       "slow",       "fails",         "hangs",
+                                          "ignores-off", "always-off", "wrong-password"};
     return is_in(mode_, modes);
   }
   if (verb != "cannot-stop" && verb != "can-stop") return false;
@@ -68,15 +69,29 @@ void PowerSwitch::on_order(int node, const core::FenceOrder& order) {
   const bool is_off = order.action == core::FenceAction::off;
   if (is_off) check_order(agent);
   if (mode_ == "hangs") return;
+  if (mode_ == "wrong-password") count_failed_login();
   const Duration takes = order.is_test ? Duration::milliseconds(mode_ == "slow" ? 8000 : 20)
                                        : up_to(mode_ == "slow" ? 15'000 : 300);
   world_.time().after(takes, [this, agent, is_off] {
     if (!is_running(agent)) return;
-    if (mode_ == "fails" || agent.victim > world_.nodes()) return finish(agent, core::Power::unknown);
+    if (mode_ == "fails" || mode_ == "wrong-password" || agent.victim > world_.nodes())
+      return finish(agent, core::Power::unknown);
     if (mode_ == "always-off" || (is_off && mode_ == "ignores-off")) return finish(agent, core::Power::off);
     if (is_off) return send_off(agent);
     finish(agent, world_.machine(agent.victim).powered() ? core::Power::on : core::Power::off);
   });
+}
+
+// All nodes share one account. The two limits are usual for vCenter and for a directory service.
+void PowerSwitch::count_failed_login() {
+  const auto now = world_.time().now();
+  if (!failed_logins_.empty() && now - failed_logins_.back() > Duration::seconds(1800))
+    failed_logins_.clear();
+  failed_logins_.push_back(now);
+  const auto recent =
+      std::ranges::count_if(failed_logins_, [&](auto at) { return now - at < Duration::seconds(180); });
+  if (recent >= 5 || failed_logins_.size() >= 10)
+    world_.fail("fencing: failed logins have locked the account");
 }
 
 void PowerSwitch::check_order(const Agent& agent) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/tests/random.h"
 #include "model/fencing/fence_device.h"
@@ -33,6 +34,7 @@ class PowerSwitch {
     bool is_test = false;
   };
   bool is_running(const Agent& agent) const;
+  void count_failed_login();
   void check_order(const Agent& agent);
   void check_command(const Agent& agent);
   void send_off(const Agent& agent);
@@ -45,6 +47,7 @@ class PowerSwitch {
   std::map<std::pair<int, bool>, uint64_t> newest_order_;  // by node and `is_test`
   std::set<int> seen_on_;                                  // The switch has reported "on" for these machines.
   std::multimap<int, int> in_flight_;  // commands that the switch has accepted: sender and victim
+  std::vector<Instant> failed_logins_;
   bool is_healed_ = false;
 };
 

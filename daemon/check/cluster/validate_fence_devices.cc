@@ -1,7 +1,9 @@
 #include <algorithm>
 
 #include "base/system/distribution.h"
+#include "base/text/utf8.h"
 #include "check/cluster/check_node.h"
+#include "model/fencing/fence_device.h"
 
 namespace holdfast::ops {
 
@@ -11,7 +13,13 @@ void validate_fence_devices(const std::vector<CheckedNode>& nodes, CheckReport* 
   std::set<std::string> tested;
   for (const CheckedNode& node : nodes)
     for (const auto& test : node.node_preflight.fence_devices()) {
-      tested.insert(test.node());
+      if (tested.insert(test.node()).second && core::takes_suspended_for_off(test.agent()))
+        report->warn(
+            test.node(), item,
+            fmt::format(
+                "{} reports a suspended machine as off, and does not switch it off. After it resumes, "
+                "a service can run twice. Do not suspend {}",
+                in_one_line(test.agent()), test.node()));
       report->looked(node.name, item);
       const bool is_up = std::ranges::any_of(nodes, [&](const CheckedNode& other) {
         return other.name == test.node() && other.trouble.empty();

@@ -6,6 +6,7 @@
 #include "base/process/search_path.h"
 #include "base/text/utf8.h"
 #include "base/time/clock.h"
+#include "model/properties/fields.h"
 #include "model/state/nodes.h"
 
 namespace holdfast {
@@ -30,7 +31,7 @@ std::string printable_output(const core::FenceDevice& device, std::string output
 }
 
 api::FenceDeviceTest test_fence_device(const std::string& node, Result<core::FenceDevice> device,
-                                       Duration limit) {
+                                       bool has_problem, Duration limit) {
   api::FenceDeviceTest test;
   test.set_node(node);
   if (!device) {
@@ -43,6 +44,8 @@ api::FenceDeviceTest test_fence_device(const std::string& node, Result<core::Fen
     test.set_error(
         with_reason(fmt::format("{} {}", in_one_line(device->agent), outcome.failure), outcome.output));
   test.set_is_off(outcome.power == core::Power::off);
+  test.set_contradicts_record(test.is_off() || (has_problem && outcome.power == core::Power::on));
+  test.set_agent(device->agent);
   return test;
 }
 
@@ -75,8 +78,9 @@ std::vector<api::FenceDeviceTest> test_fence_devices(const core::Tree& tree, Nod
   for (const NodeId node : nodes)
     if (auto device = core::fence_device_of(tree, node);
         device || device.error().code != ErrorCode::not_found)
-      running.push_back(std::async(std::launch::async | std::launch::deferred, test_fence_device,
-                                   core::node_name(tree, node), std::move(device), limit));
+      running.push_back(std::async(
+          std::launch::async | std::launch::deferred, test_fence_device, core::node_name(tree, node),
+          std::move(device), !tree.get(core::node_path(node), core::node::FenceTestProblem).empty(), limit));
   std::vector<api::FenceDeviceTest> tests;
   tests.reserve(running.size());
   for (auto& test : running) tests.push_back(test.get());

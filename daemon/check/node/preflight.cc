@@ -153,8 +153,8 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
                 if (whole)
                   std::erase_if(found_, [&](const auto& problem) { return !is_in(problem, *found); });
                 for (const auto& test : seen->fence_devices())
-                  if (test.is_off() && !is_in(test.node(), reported_off_))
-                    reported_off_.push_back(test.node());
+                  if (test.contradicts_record() && !is_in(test.node(), devices_to_test_))
+                    devices_to_test_.push_back(test.node());
                 for (const auto& [resource, why] : take_notes(&*found)) {
                   auto* note = seen->add_notes();
                   note->set_resource(resource);

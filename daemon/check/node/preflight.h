@@ -47,8 +47,8 @@ class NodePreflight {
   // Looks now, at what is wanted.
   using Done = std::function<void(Result<api::NodePreflight>)>;
   void look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted, const Done& done);
-  // Returns the nodes for which look() has got "off" from a fence device since the last call.
-  std::vector<std::string> take_reported_off() { return std::exchange(reported_off_, {}); }
+  // Returns the nodes whose fence device has contradicted its recorded test in look(), since the last call.
+  std::vector<std::string> take_devices_to_test() { return std::exchange(devices_to_test_, {}); }
 
  private:
   // `beside`: looks at more, on the same thread.
@@ -68,7 +68,7 @@ class NodePreflight {
   std::set<uint32_t> checked_;  // the fingerprints of the groups in the last successful check
   std::set<uint32_t> wanted_;   // the fingerprints for the next check, if evidence is missing
   Instant evidence_pause_until_;
-  std::vector<std::string> reported_off_;
+  std::vector<std::string> devices_to_test_;
   std::string trouble_;                    // that was logged
   CheckpointKeyCheck key_check_{config_};  // belongs to `lane_`
   WorkerThread lane_{"foresight"};

@@ -322,7 +322,7 @@ void Core::handle(const LoadSampled& e) {
 }
 
 void Core::handle(const ReadinessChecked& e) {
-  for (const auto& name : e.reported_off) fencing_.suspect_device(node_named(tree(), name));
+  for (const auto& name : e.devices_to_test) fencing_.suspect_device(node_named(tree(), name));
   readiness_.on_checked(e, membership_.phase() == Phase::member && updates_.ready() && !leaving(), now_);
 }
 

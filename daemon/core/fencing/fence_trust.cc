@@ -87,7 +87,12 @@ void FenceTrust::record(Instant now) {
     if (suspects_.contains(subject.node)) look_again();
     suspects_ = suspects_ - NodeSet::of(subject.node);
     test_->step = Test::Step::pause;
-    test_->deadline = now + (power == Power::on ? fence_test_interval : fence_test_retry_after);
+    // The cause of a failure may be a wrong password, and repeated logins would lock the account.
+    test_->failure_pause = power == Power::unknown ? std::clamp(test_->failure_pause * 4, fence_test_interval,
+                                                                fence_test_pause_max)
+                                                   : Duration();
+    test_->deadline = now + std::max(test_->failure_pause,
+                                     power == Power::off ? fence_test_retry_after : fence_test_interval);
     return wake(test_->deadline);
   }
   Edit edit;

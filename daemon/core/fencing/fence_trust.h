@@ -38,6 +38,7 @@ class FenceTrust : public FencingTask {
     Step step = Step::pause;
     Instant deadline;  // of the step
     FenceAgentFinished result;
+    Duration failure_pause;  // zero unless the previous run has failed
   };
 
   std::optional<Subject> find_subject() const;

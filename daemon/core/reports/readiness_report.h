@@ -16,7 +16,8 @@ class Connectivity;
 // An event with the latest results of the readiness checks.
 struct ReadinessChecked {
   std::vector<ReadinessProblem> readiness_problems;  // Sorted by resource.
-  std::vector<std::string> reported_off = {};  // Since the last event, a check got "off" for these nodes.
+  // Since the last event, the fence devices of these nodes have contradicted their recorded test.
+  std::vector<std::string> devices_to_test = {};
   std::vector<ReadinessProblem> notes = {};
   // The groups that the results cover. It may be empty unless this node is one of `unchecked_nodes`.
   std::vector<GroupVersion> checked = {};

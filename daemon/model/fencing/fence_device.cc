@@ -83,6 +83,12 @@ bool switches_power(const std::string& agent) {
                       "fence_aws_vpc_net", "fence_crosslink", "fence_dummy", "fence_sbd"});
 }
 
+bool takes_suspended_for_off(const std::string& agent) {
+  const std::string name = base_name(agent);
+  return name.starts_with("fence_vmware") ||
+         is_in(name, Names{"fence_ovm", "fence_nutanix_ahv", "fence_skalar"});
+}
+
 Status check_fence_setting(const Tree& tree, std::string_view name, const Value& value, bool is_new) {
   const bool is_agent = name == cluster::FenceAgents;
   if (!is_agent && name != cluster::FenceOptions && name != cluster::FenceSecrets) return {};

@@ -24,6 +24,8 @@ struct FenceDevice {
 
 // False for the standard agents that only block a disk or a switch port, or only observe a node.
 bool switches_power(const std::string& agent);
+// True for the standard agents that report a suspended virtual machine as off, and leave it suspended.
+bool takes_suspended_for_off(const std::string& agent);
 // True for an option with which an agent can report "off" for a running machine.
 bool fakes_power_off(std::string option);
 

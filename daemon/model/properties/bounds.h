@@ -271,9 +271,11 @@ inline constexpr Duration fence_member_after = terminate_again_after * 2 + Durat
 // A fence has failed after this number of attempts, with this pause between them.
 inline constexpr int fence_attempts = 3;
 inline constexpr Duration fence_retry_after = Duration::seconds(5);
-// How often a fence device is asked for the power state, after "on" and after any other result.
+// How often a fence device is asked for the power state, after "on" and after "off".
 inline constexpr Duration fence_test_interval = Duration::seconds(300),
                           fence_test_retry_after = Duration::seconds(30);
+// After a failure the pause starts at `fence_test_interval`, and grows to this limit.
+inline constexpr Duration fence_test_pause_max = Duration::seconds(3600);
 // If the victim still renews the lease of the quorum owner after this time, the agent was wrong.
 constexpr Duration fence_silence_within(const Timing& t) {
   return takeover_wait(t) * 2;
