@@ -34,7 +34,11 @@ debian13              Build, test and install the package on Debian 13: debian13
 packages              Check the Debian package, the RPM, the table of distributions and the kernel probes
 toolchain             Build and run with CMake 3.22, GCC 11, glibc 2.28 and a current Protobuf (needs micromamba)
 arm64                 Cross-compile, run the unit tests in qemu-user, and compare simulated histories with x86-64
-arm64-scenarios       Run the scenarios in qemu-user"
+arm64-scenarios       Run the scenarios in qemu-user
+lab-arm64             Run the kernel module, a forced dismount and a power cut in arm64 guests
+lab-backports         Run the kernel module, forced dismounts and a mirror on the newest kernel of Debian's backports
+lab-debian13          Run the first-cluster guide, failover and the kernel module on Debian 13
+lab-debian13-storage  Run mirrors, multipath and NFS on Debian 13"
 
 EXTRA_PARTS="\
 cluster-long          Run all slow tests in network namespaces, or the given tests
@@ -268,6 +272,17 @@ part_arm64_scenarios() {
   build_arm64 holdfast-sim
   run_ctest arm64 -R '^simulation_scenarios$' "$@"
 }
+
+part_lab_arm64() {
+  build_arm64 programs
+  install_packages "${PACKAGES_LAB[@]}" qemu-system-arm python3-pytest systemd sparse pahole
+  HOLDFAST_BUILD="$PWD/build/arm64" HOLDFAST_LAB_PLATFORM=arm64 run_pytest tests/lab tests/lab/test_{kernel,gates,failover}.py -v \
+    -k "writes_pass or closed_is_for_good or is_taken_from or whoever_holds or power_cut" "$@"
+}
+
+part_lab_backports() { HOLDFAST_LAB_KERNEL=backports part_lab tests/lab/test_{kernel,gates,holders,two_rooms}.py -k "not test_builds_for" "$@"; }
+part_lab_debian13() { part_debian13 test lab tests/lab/test_{first_cluster,failover,kernel,gates}.py -k "not test_builds_for" "$@"; }
+part_lab_debian13_storage() { part_debian13 test lab tests/lab/test_{two_rooms,multipath,nfs}.py "$@"; }
 
 # Profile-guided optimization makes the simulator a quarter faster. To record a new profile, remove build/campaign.
 part_campaign() {

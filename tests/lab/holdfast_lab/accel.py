@@ -7,23 +7,23 @@ import subprocess
 import time
 
 from . import config, images
+from .platforms import Architecture
 
-#: Common to every guest. No HPET and no USB: both only cost interrupts under emulation.
-MACHINE = ("-nodefaults", "-no-user-config", "-nographic", "-machine", "q35,usb=off,hpet=off", "-smp", "1")
 KERNEL_ARGUMENTS = (
-    f"console=ttyS0 {'loglevel=5' if config.KERNEL == 'debug' else 'quiet'} panic=-1 net.ifnames=0 mitigations=off tsc=reliable no_timer_check "
+    f"{'loglevel=5' if config.KERNEL == 'debug' else 'quiet'} panic=-1 net.ifnames=0 mitigations=off tsc=reliable no_timer_check "
     "audit=0 random.trust_cpu=on "
     # An emulator translates the code of libraries anew for each address that it finds them at. These save a fifth.
     "norandmaps init_on_alloc=0 cryptomgr.notests"
 )
 
 
-def arguments(accel: str) -> list[str]:
-    """QEMU arguments for `kvm` or `tcg`."""
+def qemu(architecture: Architecture, accel: str) -> list[str]:
+    """The beginning of every QEMU command, for `kvm` or `tcg`."""
+    argv = [f"qemu-system-{architecture.gnu}", "-nodefaults", "-no-user-config", "-nographic", "-machine", architecture.machine, "-smp", "1"]
     if accel == "kvm":
-        return ["-accel", "kvm", "-cpu", "host"]
+        return [*argv, "-accel", "kvm", "-cpu", "host"]
     # With a smaller cache, QEMU translates the programs of a server again every minute.
-    return ["-accel", "tcg,thread=multi,tb-size=512", "-cpu", "Nehalem"]
+    return [*argv, "-accel", "tcg,thread=multi,tb-size=512", "-cpu", architecture.emulated_cpu]
 
 
 def clock_prefix(divisor: int, origin: float) -> list[str]:
@@ -39,9 +39,9 @@ def _kvm_boots(built: images.Images) -> bool:
     if not os.access("/dev/kvm", os.R_OK | os.W_OK):
         return False
     argv = [
-        "qemu-system-x86_64", *MACHINE, *arguments("kvm"), "-m", "256M", "-no-reboot",
+        *qemu(built.architecture, "kvm"), "-m", "256M", "-no-reboot",
         "-kernel", str(built.kernel), "-initrd", str(built.initramfs),
-        "-append", f"{KERNEL_ARGUMENTS} lab.role=probe", "-serial", "stdio", "-monitor", "none",
+        "-append", f"console=ttyS0 {KERNEL_ARGUMENTS} lab.role=probe", "-serial", "stdio", "-monitor", "none",
     ]  # fmt: skip
     try:
         done = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, timeout=config.patient(20))
@@ -54,6 +54,8 @@ def _kvm_boots(built: images.Images) -> bool:
 
 def choose(built: images.Images) -> str:
     """`kvm` if a guest boots with it, else `tcg`. HOLDFAST_ACCEL overrides; the answer is kept per boot of the host."""
+    if not built.architecture.is_native:
+        return "tcg"
     forced = os.environ.get("HOLDFAST_ACCEL")
     if forced:
         return forced

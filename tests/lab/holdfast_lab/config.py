@@ -35,6 +35,8 @@ if SUITE not in RELEASES:
 #: What the guests boot: Debian 12 has the kernels 6.1, 6.12, `backports`, the newest one there is for Debian 13, and `debug`, a 6.1 that
 #: watches itself and is several times slower.
 KERNEL = os.environ.get("HOLDFAST_LAB_KERNEL", RELEASES[SUITE][0])
+#: The default for `platform` of a lab.
+PLATFORM = os.environ.get("HOLDFAST_LAB_PLATFORM", "default")
 POSTGRESQL, FMT = RELEASES[SUITE][1:]
 #: KASAN needs an eighth of the memory for its shadow, and keeps for a while what was freed.
 MEMORY_TIMES = 3 if KERNEL == "debug" else 1

@@ -23,7 +23,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from . import config, debug_kernel
-from .platforms import PLATFORMS, Platform
+from .platforms import PLATFORMS, Architecture, Platform
 
 #: The image for `Lab(servers=True)` also has the packages that the guides install.
 SERVER_PACKAGES = ("dkms", "pahole", "linux-headers-cloud-amd64", "postgresql", "mariadb-server", "libvirt-daemon-system", "qemu-system-x86", "libxml2-utils")
@@ -100,6 +100,19 @@ rm -f "$root/etc/hostname" "$root/etc/resolv.conf" "$root/etc/machine-id"
 rm -rf "$root"/var/cache/apt/* "$root"/var/lib/apt/lists/* "$root"/usr/share/doc/* "$root"/usr/share/man/*
 """
 
+#: The host cannot run the package scripts of another architecture. This hook does their essential work, before CUSTOMIZE_HOOK.
+FOREIGN_HOOK = r"""
+set -e
+cp "$1/usr/share/base-passwd/passwd.master" "$1/etc/passwd"
+cp "$1/usr/share/base-passwd/group.master" "$1/etc/group"
+systemd-sysusers --root="$1"
+ln -s mawk "$1/usr/bin/awk"
+rm -rf "$1/var/run"
+ln -s /run "$1/var/run"
+/usr/bin/python3 -m compileall -q -s "$1" -p / "$1"/usr/lib/python3.*
+"""
+MERGED_USR_HOOK = 'for name in bin sbin lib; do mkdir -p "$1/usr/$name"; ln -s usr/$name "$1/$name"; done'
+
 PACK = ("-noI", "-noD", "-noF", "-noX", "-no-progress", "-quiet", "-noappend")
 
 
@@ -115,6 +128,7 @@ class Images:
     initramfs: Path
     root: Path
     kernel_version: str
+    architecture: Architecture
 
 
 def _digest(*parts: str | bytes | Path) -> str:
@@ -151,7 +165,9 @@ def build_system(platform: Platform, refresh: bool = False, servers: bool = Fals
     kernel = platform.kernel
     pattern = debug_kernel.KEY if kernel == "debug" else platform.kernel_package
     not_at_boot = NOT_AT_BOOT + (SERVER_NOT_AT_BOOT if servers else ())
-    key = _digest(config.SUITE, config.MIRROR, "\n".join((*packages, *LEFT_OUT, *not_at_boot)), CUSTOMIZE_HOOK, pattern)
+    is_native = platform.architecture.is_native
+    script = CUSTOMIZE_HOOK if is_native else FOREIGN_HOOK + CUSTOMIZE_HOOK.replace('chroot "$root" /sbin/depmod', 'depmod -b "$root"')
+    key = _digest(config.SUITE, config.MIRROR, "\n".join((*packages, *LEFT_OUT, *not_at_boot)), script, pattern)
     target = config.CACHE / f"system-{key}"
     with locked(target.name):
         if target.exists() and not refresh:
@@ -161,7 +177,7 @@ def build_system(platform: Platform, refresh: bool = False, servers: bool = Fals
             os.chmod(work, 0o755)  # apt fetches as a user of its own
             hook = work / "hook.sh"
             built = debug_kernel.build() if kernel == "debug" else ""
-            text = CUSTOMIZE_HOOK.replace("{pattern}", pattern).replace("{built}", str(built))
+            text = script.replace("{pattern}", pattern).replace("{built}", str(built))
             hook.write_text(text.replace("{not_at_boot}", " ".join(not_at_boot)))
             out = work / "out"
             out.mkdir()
@@ -172,10 +188,14 @@ def build_system(platform: Platform, refresh: bool = False, servers: bool = Fals
             ]
             if kernel == "backports":  # apt takes nothing else from there
                 sources.append(f"deb {config.MIRROR} trixie-backports main")
+            run_hook = f'sh {hook} "$1" {out}'
+            method = ["--variant=minbase", f"--customize-hook={run_hook}"] if is_native else [
+                "--variant=extract", f"--architectures={platform.architecture.debian}", "--include=?essential",
+                f"--setup-hook={MERGED_USR_HOOK}", f"--extract-hook={run_hook}"]
             config.tool(
-                "mmdebstrap", "--variant=minbase", "--mode=root", f"--include={','.join(packages)}",
+                "mmdebstrap", *method, "--mode=root", f"--include={','.join(packages)}",
                 *(f"--dpkgopt=path-exclude={path}" for path in LEFT_OUT), "--aptopt=Acquire::Retries \"5\"",
-                f"--customize-hook=sh {hook} \"$1\" {out}", config.SUITE, work / "root", *sources,
+                config.SUITE, work / "root", *sources,
             )  # fmt: skip
             config.tool("mksquashfs", work / "root", out / "root.squashfs", *PACK)
             shutil.rmtree(target, ignore_errors=True)
@@ -206,7 +226,7 @@ def _modules_for_boot(root_image: Path, version: str, work: Path) -> list[Path]:
     return order
 
 
-def build_initramfs(system: Path) -> Path:
+def build_initramfs(system: Path, architecture: Architecture) -> Path:
     """busybox, modules, the agent and the files laid over the root."""
     guest, agent = config.LAB_DIR / "guest", config.LAB_DIR / "agent.c"
     version = (system / "kernel-version").read_text().strip()
@@ -220,7 +240,9 @@ def build_initramfs(system: Path) -> Path:
             tree = work / "tree"
             for name in ("bin", "proc", "sys", "dev", "modules"):
                 (tree / name).mkdir(parents=True)
-            shutil.copy2("/bin/busybox", tree / "bin" / "busybox")
+            if not architecture.is_native:
+                config.tool("unsquashfs", "-no-progress", "-q", "-d", work / "foreign", system / "root.squashfs", "usr/bin/busybox")
+            shutil.copy2("/bin/busybox" if architecture.is_native else work / "foreign/usr/bin/busybox", tree / "bin" / "busybox")
             for applet in config.tool("/bin/busybox", "--list").split():
                 if applet != "busybox":
                     (tree / "bin" / applet).symlink_to("busybox")
@@ -239,7 +261,7 @@ def build_initramfs(system: Path) -> Path:
             for program in [*(overlay / "usr/lib/holdfast-lab").iterdir(), overlay / "usr/sbin/lab-init"]:
                 os.chmod(program, 0o755)
             config.tool(
-                "gcc", "-static", "-O2", "-Wall", "-s", "-o", overlay / "usr/sbin/holdfast-lab-agent", agent,
+                f"{architecture.gnu}-linux-gnu-gcc", "-static", "-O2", "-Wall", "-s", "-o", overlay / "usr/sbin/holdfast-lab-agent", agent,
             )  # fmt: skip
             units = overlay / "etc/systemd/system"
             units.mkdir(parents=True, exist_ok=True)
@@ -276,10 +298,13 @@ def build(refresh: bool = False, servers: bool = False, platform: str = "default
     """Everything needed to boot, from the cache where possible."""
     system = build_system(PLATFORMS[platform], refresh, servers)
     _forget_old(system)
-    _forget_old(build_initramfs(system).parent)
+    architecture = PLATFORMS[platform].architecture
+    initramfs = build_initramfs(system, architecture)
+    _forget_old(initramfs.parent)
     return Images(
         kernel=system / "vmlinuz",
-        initramfs=build_initramfs(system),
+        initramfs=initramfs,
+        architecture=architecture,
         root=system / "root.squashfs",
         kernel_version=(system / "kernel-version").read_text().strip(),
     )

@@ -12,6 +12,7 @@ from pathlib import Path
 from . import config, debug_kernel
 from .images import locked
 from .machine import Machine
+from .platforms import AMD64, ARM64, Architecture
 
 #: The newer kernel of Debian's archive that the module has to be built for as well.
 NEWER_KERNEL = r"^linux-headers-6\.12\.[0-9]+\+deb1[23]-cloud-amd64$"
@@ -30,6 +31,10 @@ def newest(pattern: str) -> str:
     return newest.removeprefix("linux-headers-")
 
 
+def _architecture_of(version: str) -> Architecture:
+    return ARM64 if version.endswith(ARM64.debian) else AMD64
+
+
 def headers(version: str) -> Path:
     """What a module is built against: Debian's packages, unpacked into the cache. Nothing is installed."""
     if version.endswith(debug_kernel.RELEASE):
@@ -40,11 +45,14 @@ def headers(version: str) -> Path:
         work = Path(tempfile.mkdtemp(prefix="build-", dir=config.CACHE))
         try:
             name = f"linux-headers-{version}"
+            architecture = _architecture_of(version)
+            # Another architecture needs package lists of its own. The kernel's build tools stay those of the host.
+            apt = "" if architecture.is_native else f"-o APT::Architectures::={architecture.debian} -o Dir::State::Lists={work} -o Dir::Cache={work}"
             fetch = f"""
-              needs=$(apt-cache depends {name} | sed -nE 's/.* Depends: (linux-(headers|kbuild|compiler).*)/\\1/p')
-              apt-get -o APT::Sandbox::User=root download {name} $needs"""
+              needs=$(apt-cache {apt} depends {name} | sed -nE 's/.* Depends: <?(linux-(headers|kbuild)[^:>]*).*/\\1/p')
+              apt-get {apt} -o APT::Sandbox::User=root download {name} $needs"""
             # Package lists may be older than what is in the archive now.
-            config.tool("sh", "-c", f"set -e; ({fetch}) || (apt-get update -qq; {fetch})", cwd=work)
+            config.tool("sh", "-c", f"set -e; ({fetch}) || (apt-get {apt} update -qq; {fetch})", cwd=work)
             for package in work.glob("*.deb"):
                 config.tool("dpkg", "-x", package, work / "root")
             makefile = work / "root/usr/src" / name / "Makefile"
@@ -65,7 +73,9 @@ def _make(kernel: Path, root: Path = Path("/"), sources: Path = config.REPOSITOR
         source = Path(work) / "kmod"
         shutil.copytree(sources, source)
         there = Path("/") / source.relative_to(root)
-        said = config.tool(*_IN_ROOT, root, "make", "-C", there, f"KERNEL={kernel}", "W=1", "C=1", "modules")
+        target = _architecture_of(kernel.name)
+        cross = () if target.is_native else (f"ARCH={target.linux}", f"CROSS_COMPILE={target.gnu}-linux-gnu-")
+        said = config.tool(*_IN_ROOT, root, "make", "-C", there, f"KERNEL={kernel}", *cross, "W=1", "C=1", "modules")
         complaints = [line for line in said.splitlines() if re.search("warning:|error:", line) and "compiler differs" not in line]
         if complaints:
             raise RuntimeError("\n".join(complaints))

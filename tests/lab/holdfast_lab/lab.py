@@ -79,7 +79,7 @@ class Lab:
         servers: bool = False,
         nvme: bool = False,
         clock_divisor: int = config.CLOCK_DIVISOR,
-        platform: str = "default",
+        platform: str = config.PLATFORM,
     ) -> None:
         """`luns` are sizes in MiB, LUN 0 (quorum) first; `storage_nets` have portals, the last network by default; `boot_words` are
         arguments of the nodes' kernels. With `servers`, nodes keep their root file system and run Debian's own storage units.
@@ -178,7 +178,8 @@ class Lab:
         spec = Spec("storage", "storage", STORAGE_MEMORY, nics("storage", STORAGE_HOST, storage_nets), "")
         spec.disks.append(disk("storage.disk", "persist", 64, ext4=True))
         spec.disks += [disk(f"lun{lun.number}.img", f"lun{lun.number}", lun.megabytes) for lun in luns]
-        kind, system = (NvmeStorage, images.build(platform="nvme-target")) if d["nvme"] else (Storage, self.images)
+        native = self.images if self.images.architecture.is_native else images.build()
+        kind, system = (NvmeStorage, images.build(platform="nvme-target")) if d["nvme"] else (Storage, native)
         self.storage = kind(
             spec, self.network, system, self.accel, self.run_dir, self.state_dir, luns=luns, initiators=[_initiator(n) for n in names], nets=storage_nets,
             backend=str(d["backend"]),

@@ -117,7 +117,7 @@ class Machine:
     def _argv(self) -> list[str]:
         machine_id = hashlib.sha256(f"holdfast-lab/{self.name}".encode()).hexdigest()[:32]
         words = [
-            accelerator.KERNEL_ARGUMENTS,
+            f"console={self.images.architecture.console} {accelerator.KERNEL_ARGUMENTS}",
             f"lab.role={self.spec.role} lab.name={self.name} lab.iqn={self.spec.iqn} lab.agents={AGENT_PORTS}",
             "lab.nets=" + ",".join(nic.kernel_argument() for nic in self.spec.nics),
             # Also over reboots the same machine, as one with a disk would be.
@@ -126,7 +126,7 @@ class Machine:
             self.spec.boot_words,
         ]
         argv = [
-            "qemu-system-x86_64", "-name", self.name, *accelerator.MACHINE, *accelerator.arguments(self.accel),
+            *accelerator.qemu(self.images.architecture, self.accel), "-name", self.name,
             "-m", f"{self.spec.memory * config.MEMORY_TIMES}M", "-rtc", "base=utc",
             "-kernel", str(self.images.kernel), "-initrd", str(self.images.initramfs), "-append", " ".join(words),
             "-chardev", f"file,id=console,path={self.console_path},append=on", "-serial", "chardev:console",
