@@ -42,7 +42,7 @@ NOT_AT_BOOT = ("nginx", "apache2", "postgresql", "rsync", "lvm2-monitor", "multi
 
 #: Loaded by the initramfs; everything else is loaded by the guest from its root.
 BOOT_MODULES = (
-    "virtio_pci", "virtio_blk", "virtio_net", "virtio_console", "virtio_rng", "squashfs", "overlay",
+    "virtio_pci", "virtio_blk", "virtio_net", "virtio_console", "virtio_rng", "squashfs", "overlay", "crc32c_generic", "ext4",
 )  # fmt: skip
 
 #: Units of the minimal Debian that only cost time in a guest that lives for minutes, or that would touch the shared
@@ -216,7 +216,7 @@ def _modules_for_boot(root_image: Path, version: str, work: Path) -> list[Path]:
     built_in = {Path(line).stem.replace("-", "_") for line in (top / "modules.builtin").read_text().splitlines()}
     order: list[Path] = []
     for module in BOOT_MODULES:
-        if module in built_in:
+        if module in built_in or (module == "crc32c_generic" and module not in needs):  # Newer kernels have it as a library.
             continue
         path, dependencies = needs[module]
         # modules.dep lists everything that is needed, what must be loaded first at the end.
