@@ -159,7 +159,8 @@ def test_a_failed_read_ahead_drops_no_half(lab, node, grant):
     try:
         numbers = [node.check(f"dmsetup info -c --noheadings -o major,minor {half}").strip() for half in halves]
         node.check(f"dmsetup message mirror 0 watch {numbers[0]} 0 {numbers[1]} 0")
-        read_ahead = "import os, sys; os.posix_fadvise(os.open(sys.argv[1], os.O_RDONLY), 1 << 20, 1 << 20, os.POSIX_FADV_WILLNEED); os.system('dmsetup resume --noudevsync path-a path-b')"
+        read_ahead = ("import os, sys; os.posix_fadvise(os.open(sys.argv[1], os.O_RDONLY), 1 << 20, 1 << 20, os.POSIX_FADV_WILLNEED); "
+                      "os.system('dmsetup resume --noudevsync path-a path-b')")
         for device in "/dev/mapper/mirror", *halves:
             node.check("dmsetup suspend --noflush --nolockfs path-a path-b")
             node.check(["python3", "-c", read_ahead, device])

@@ -277,7 +277,7 @@ part_lab_arm64() {
   build_arm64 programs
   install_packages "${PACKAGES_LAB[@]}" qemu-system-arm python3-pytest systemd sparse pahole
   HOLDFAST_BUILD="$PWD/build/arm64" HOLDFAST_LAB_PLATFORM=arm64 run_pytest tests/lab tests/lab/test_{kernel,gates,failover}.py -v \
-    -k "writes_pass or closed_is_for_good or is_taken_from or whoever_holds or power_cut" "$@"
+    -k "writes_pass or closed_is_for_good or is_taken_from or holds_its_files or power_cut" "$@"
 }
 
 part_lab_backports() { HOLDFAST_LAB_KERNEL=backports part_lab tests/lab/test_{kernel,gates,holders,two_rooms}.py -k "not test_builds_for" "$@"; }
