@@ -85,8 +85,11 @@ class PathTest {
   }
 
   bool reset(ReservationType type) {
-    const auto done = reset_if_possible(lun_, can_, limit_);
-    out_.lacks_reset = out_.lacks_reset || (done && !*done);
+    const auto done = check_reset_arrives(lun_, can_, limit_).and_then([&] {
+      return reset_if_possible(lun_, can_, limit_);
+    });
+    const bool is_swallowed = lun_.reset_route() == ResetRoute::swallowed;
+    (is_swallowed ? out_.swallows_reset : out_.lacks_reset) |= done && !*done;
     if (done && !*done) return true;
     // A reset can cost the session, and some targets treat the next session as another nexus.
     if (done && !lun_.register_key(second_, second_, limit_))

@@ -25,6 +25,7 @@ struct ExerciseStep {
 struct CommandTest {
   std::vector<ExerciseStep> steps;  // ends with the first failed step, or with a failed cleanup
   bool lacks_reset = false;         // PREEMPT AND ABORT replaces the LUN reset
+  bool swallows_reset = false;      // the same, because an emulated adapter does not pass the reset on
   std::optional<bool> has_abort;    // unknown unless the target has answered PREEMPT AND ABORT
 };
 

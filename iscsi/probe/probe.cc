@@ -8,6 +8,7 @@
 #include "iscsi/nvme/takeover_check.h"
 #include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/scsi/deadline.h"
+#include "iscsi/transports/reset_route.h"
 
 namespace holdfast::scsi {
 namespace {
@@ -33,6 +34,12 @@ void judge_common(const ProbeReport& report, ReservationType type, Verdict& out)
   for (const std::string& path : report.unshared_paths)
     out.reasons.push_back(
         fmt::format("path {} does not share reservations with path {}", path, report.paths.front()));
+  if (const Status routes = check_reset_routes(report.paths); !routes && c.may_abort())
+    out.warnings.emplace_back(
+        "the emulated adapter does not pass a LUN reset to the target. If the target loses its reservations, "
+        "a pending write can reach the disk after the next start");
+  else if (!routes && report.exercise.empty())
+    out.reasons.push_back(routes.error().text());
   if (!c.nvme.advice.empty()) out.warnings.push_back(c.nvme.advice);
   if (c.is_nvme() && !c.aptpl_capable)
     out.warnings.emplace_back(

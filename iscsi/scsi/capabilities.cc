@@ -61,19 +61,23 @@ Result<Capabilities> ScsiLun::capabilities(Duration limit) {
   return out;
 }
 
-bool Capabilities::is_linux_target() const {
+bool Capabilities::is_named_linux_target() const {
   constexpr std::string_view vendors[] = {"LIO", "SYNOLOGY", "QNAP"};
   constexpr std::string_view own_identity = "naa.6001405";  // its company identifier, 00 14 05
   const auto has = [&](std::string_view start) {
     return std::any_of(identities.begin(), identities.end(),
                        [&](const auto& identity) { return identity.starts_with(start); });
   };
+  return std::any_of(std::begin(vendors), std::end(vendors), [&](auto v) { return vendor.starts_with(v); }) ||
+         has(own_identity) || has("t10.LIO-ORG");
+}
+
+bool Capabilities::is_linux_target() const {
   // Hardly any other target registers initiators that are not there, beside all its other abilities. One that
   // is taken for Linux' wrongly is reset, which is always right.
   const bool answers_like_it =
       specifies_initiators && all_target_ports && aptpl_capable && types_mask == 0x1ea;
-  return std::any_of(std::begin(vendors), std::end(vendors), [&](auto v) { return vendor.starts_with(v); }) ||
-         has(own_identity) || has("t10.LIO-ORG") || answers_like_it;
+  return is_named_linux_target() || answers_like_it;
 }
 
 }  // namespace holdfast::scsi

@@ -54,6 +54,13 @@ struct FullStatusEntry {
   std::string transport_id;  // iSCSI: "iqn…,i,0x<isid>"; NVMe: the host id; others: "protocol N: <hex>"
 };
 
+// Who answers a LUN reset on a path: docs/internals/protocols/reservations.md, "A reset that does not arrive".
+enum class ResetRoute : uint8_t {
+  direct,     // the target, because this node has the session
+  unknown,    // a host adapter, which should pass the reset on
+  swallowed,  // an emulated adapter that reports success, but cancels only the commands of its own guest
+};
+
 struct Capabilities {
   uint32_t block_size = 0;
   uint64_t block_count = 0;
@@ -90,6 +97,8 @@ struct Capabilities {
   bool may_abort() const { return preempt_and_abort && !is_linux_target(); }
   // By what it answers: many appliances ship it under their own name.
   bool is_linux_target() const;
+  // Like is_linux_target(), but only by its vendor and identity, which no other target has.
+  bool is_named_linux_target() const;
   // A type that the target does not deny; whoever reserves finds out.
   bool supports(ReservationType type) const {
     return types_mask == 0 || ((types_mask >> static_cast<int>(type)) & 1) != 0;
@@ -178,7 +187,8 @@ class Lun {
   virtual Result<RegisteredKeys> read_keys(Duration deadline) = 0;
   virtual Result<Reservation> read_reservation(Duration deadline) = 0;
   virtual Result<std::vector<FullStatusEntry>> read_full_status(Duration deadline) = 0;
-  // LOGICAL UNIT RESET: every command in flight, of every initiator, is gone when it returns.
+  // LOGICAL UNIT RESET: every command in flight, of every initiator, is gone when it returns, unless
+  // reset_route() is `swallowed`.
   // unsupported: the target or the host adapter has no reset, or refuses it. busy: another reset is in the
   // way. timeout: the target may still finish the reset. Unlike other timeouts, this one can leave the
   // session open. A kernel disk may also wait up to `deadline` for its turn. Most callers need
@@ -199,6 +209,10 @@ class Lun {
   // How many unit attentions were met since creation: a change means "somebody reset, preempted or resized:
   // look".
   virtual uint64_t unit_attention_count() const { return 0; }
+  // The number of those unit attentions that reported a LUN reset by any initiator.
+  virtual uint64_t reset_attention_count() const { return 0; }
+  // As of open().
+  virtual ResetRoute reset_route() const { return ResetRoute::direct; }
 };
 
 // A closed Lun of the right backend. Never null; what is wrong with the attachment is told by open().

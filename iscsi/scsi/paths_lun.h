@@ -79,6 +79,8 @@ class PathsLun : public Lun {
   Status write(uint64_t offset_bytes, const void* buffer, size_t size, Duration limit) override;
   uint64_t size_bytes() const override { return lun_ ? lun_->size_bytes() : 0; }
   uint64_t unit_attention_count() const override { return lun_ ? lun_->unit_attention_count() : 0; }
+  uint64_t reset_attention_count() const override { return lun_ ? lun_->reset_attention_count() : 0; }
+  ResetRoute reset_route() const override { return lun_ ? lun_->reset_route() : ResetRoute::unknown; }
 
  private:
   Status open_one(const Attachment& attachment, Duration limit);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "build_config.h"
 #include "iscsi/scsi/deadline.h"
 
 namespace holdfast::scsi {
@@ -68,7 +69,8 @@ Status reset_and_come_back(Lun& lun, Duration limit) {
 Result<bool> reset_if_possible(Lun& lun, const Capabilities& can, Duration limit,
                                const KeepWaitingForReset& keep_waiting) {
   Status reset = reset_and_wait(lun, can.is_linux_target(), limit, keep_waiting);
-  if (reset) return come_back(lun, limit).map([] { return true; });
+  const bool needs_abort = lun.reset_route() == ResetRoute::swallowed && can.may_abort();
+  if (reset) return come_back(lun, limit).map([&] { return !needs_abort; });
   if (reset.error().code != ErrorCode::unsupported) return fail(std::move(reset.error()));
   if (can.may_abort()) return false;
   return fail(ErrorCode::unsupported,
@@ -77,6 +79,31 @@ Result<bool> reset_if_possible(Lun& lun, const Capabilities& can, Duration limit
                           reset.error().text()),
               0,
               "Use another host adapter or array, and test it with: holdfast disk probe --exercise DEVICE");
+}
+
+Error swallowed_reset_error(const std::string& adapter) {
+  return {ErrorCode::unsupported, 0,
+          fmt::format("{} does not pass a LUN reset to the target, which has no usable PREEMPT AND ABORT. A "
+                      "write of a failed node can reach the disk after a takeover",
+                      adapter),
+          "Attach the LUN with iSCSI from inside the node. See " HOLDFAST_DOC_DIR "/guides/virtual-nodes.md"};
+}
+
+Status check_reset_arrives(Lun& lun, const Capabilities& can, Duration limit) {
+  if (can.may_abort() || lun.reset_route() == ResetRoute::direct) return {};
+  if (lun.reset_route() == ResetRoute::swallowed) return fail(swallowed_reset_error("the emulated adapter"));
+  // Only LIO is known to confirm each reset to its sender. Another program can consume the confirmation.
+  if (!can.is_named_linux_target()) return {};
+  constexpr int attempts_max = 4;
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    const uint64_t before = lun.reset_attention_count();
+    if (const auto reset = reset_if_possible(lun, can, limit); !reset)
+      return reset.error().code == ErrorCode::unsupported ? Status{} : fail(reset.error());
+    if (lun.reset_attention_count() > before) return {};
+  }
+  Error error = swallowed_reset_error("the host adapter");
+  error.message = fmt::format("the target confirmed none of {} resets, so {}", attempts_max, error.message);
+  return fail(std::move(error));
 }
 
 Status reserve_idle(Lun& lun, ReservationKey key, ReservationType type, Duration limit) {

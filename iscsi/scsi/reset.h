@@ -34,9 +34,17 @@ Status reset_and_wait(Lun& lun, bool is_linux_target, Duration limit,
 Status reset_and_come_back(Lun& lun, Duration limit);
 
 // Like reset_and_come_back(), but returns false if the storage has no reset and PREEMPT AND ABORT can be used
-// instead. Errors: unsupported if the storage has neither.
+// instead. Errors: unsupported if the storage has neither. A swallowed reset counts as none, except that it
+// causes no error: the disk may be in use, and must still start.
 Result<bool> reset_if_possible(Lun& lun, const Capabilities& can, Duration limit,
                                const KeepWaitingForReset& keep_waiting = {});
+
+// The error for a target without a usable PREEMPT AND ABORT, if `adapter` swallows the reset.
+Error swallowed_reset_error(const std::string& adapter);
+
+// Fails with `unsupported` if a takeover depends on the reset, and the reset does not reach the target. May
+// reset the LUN, so the LUN must not be in use. An adapter that refuses the reset passes: reset_if_possible() reports it.
+Status check_reset_arrives(Lun& lun, const Capabilities& can, Duration limit);
 
 // Reserves an unreserved LUN with `key`. The caller must know that no host has a write in flight, because
 // storage without a reset cannot end such a write. Errors: conflict if the LUN is reserved.

@@ -39,6 +39,7 @@ Result<size_t> ScsiLun::run(const Command& command, const Deadline& deadline, in
     last_ = *answer;
     if (is_unit_attention(*answer)) {
       ++unit_attentions_;
+      if (reports_lun_reset(*answer)) ++reset_attentions_;
       shaken_ = shaken_ || shakes_reservation(*answer);
       if (attempt++ < attempts && !deadline.passed()) continue;
     } else if (is_deferred(*answer) || (reads && is_interrupted(*answer))) {

@@ -34,6 +34,8 @@ class ScsiLun : public Lun {
   Result<uint64_t> measure(Duration deadline) override;
   bool stands_by() const override { return stands_by_; }
   uint64_t unit_attention_count() const override { return unit_attentions_; }
+  uint64_t reset_attention_count() const override { return reset_attentions_; }
+  ResetRoute reset_route() const override { return transport_->reset_route(); }
 
  private:
   // Runs a command; repeats it after a unit attention or another transient condition, where that is safe.
@@ -69,7 +71,7 @@ class ScsiLun : public Lun {
   bool ready_ = false;                // open() has finished
   Capabilities basics_;               // what open() learned; the rest is asked by capabilities()
   uint64_t transfer_blocks_max_ = 0;  // of the target; 0 = no limit reported
-  uint64_t unit_attentions_ = 0;
+  uint64_t unit_attentions_ = 0, reset_attentions_ = 0;
   Completion last_;  // what the target answered last
   bool stands_by_ = false;
   bool shaken_ = false;  // a unit attention said that the reservation may be gone; nobody has looked since

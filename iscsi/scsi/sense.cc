@@ -75,6 +75,10 @@ bool shakes_reservation(const Completion& completion) {
           completion.sense_code == 0x2a04 || completion.sense_code == 0x2a05);
 }
 
+bool reports_lun_reset(const Completion& completion) {
+  return is_unit_attention(completion) && completion.sense_code == 0x2903;
+}
+
 bool is_deferred(const Completion& completion) {
   // Becoming ready, format, rebuild, recalculation, operation, long write, self-test, ALUA transition,
   // spin-up, space allocation, start or stop, sanitize, configuration.

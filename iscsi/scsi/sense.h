@@ -23,6 +23,8 @@ bool is_unit_attention(const Completion& completion);
 // One that says that the reservation may be gone: power on or reset (29h), reservations or registrations
 // preempted or released (2Ah 03h to 05h; SPC-4 annex D).
 bool shakes_reservation(const Completion& completion);
+// The unit attention BUS DEVICE RESET FUNCTION OCCURRED (29h 03h). After its own reset, QEMU reports 29h 00h.
+bool reports_lun_reset(const Completion& completion);
 
 // The target is busy or becoming ready, and did not execute the command. Linux retries these conditions.
 bool is_deferred(const Completion& completion);

@@ -46,6 +46,7 @@ class Transport {
   virtual Result<Completion> execute(const Command& command, const Deadline& deadline) = 0;
   // Like Lun::lun_reset(). The transport stays open after a timeout.
   virtual Status lun_reset(const Deadline& deadline) = 0;
+  virtual ResetRoute reset_route() const { return ResetRoute::direct; }
 
   // A transport that has a better way than READ(16) says so. For writes there is none: the block layer of the
   // kernel repeats one that met a unit attention, which may have told that the reservation is gone.

@@ -8,5 +8,5 @@ holdfast_test(iscsi_conformance THREADED
 add_test(NAME iscsi_conformance_helper COMMAND iscsi_conformance)
 set_tests_properties(iscsi_conformance_helper PROPERTIES
   TIMEOUT 120 LABELS "unit;native" ENVIRONMENT HOLDFAST_TEST_HELPER=1)
-holdfast_test(iscsi_kernel_reset THREADED SOURCES kernel_reset_test.cc LINK holdfast_iscsi)
+holdfast_test(iscsi_kernel_reset THREADED SOURCES kernel_reset_test.cc reset_route_test.cc LINK holdfast_iscsi)
 holdfast_test(iscsi_probe SOURCES probe_test.cc LINK holdfast_iscsi holdfast_tgtd_target)

@@ -13,7 +13,8 @@ namespace holdfast::scsi {
 
 struct Alterations {
   bool has_reset = true;
-  bool has_abort = false;  // PREEMPT AND ABORT reaches the target as PREEMPT
+  bool has_abort = false;                       // PREEMPT AND ABORT reaches the target as PREEMPT
+  ResetRoute reset_route = ResetRoute::direct;  // on any other route, the reset does not reach the target
   // A result of `before` answers the command, which is then not sent. A result of `after` replaces the reply.
   std::function<std::optional<Completion>(const Command&)> before, after;
   std::vector<Command> executed;  // without their data
@@ -32,8 +33,10 @@ class AlteredTransport : public Transport {
   void close() override { real_->close(); }
   bool is_open() const override { return real_->is_open(); }
   Status lun_reset(const Deadline& deadline) override {
+    if (how_.reset_route != ResetRoute::direct) return {};
     return how_.has_reset ? real_->lun_reset(deadline) : fail(ErrorCode::unsupported, "no reset handler");
   }
+  ResetRoute reset_route() const override { return how_.reset_route; }
   Result<Completion> execute(const Command& command, const Deadline& deadline) override {
     if (const auto reply = how_.before ? how_.before(command) : std::nullopt) return *reply;
     Command sent = command;

@@ -36,6 +36,8 @@ class HelperLun : public Lun {
   bool is_open() const override { return open_; }
   uint64_t size_bytes() const override { return size_bytes_; }
   uint64_t unit_attention_count() const override { return unit_attentions_; }
+  uint64_t reset_attention_count() const override { return reset_attentions_; }
+  ResetRoute reset_route() const override { return reset_route_; }
   bool stands_by() const override { return stands_by_; }
   Result<uint64_t> measure(Duration limit) override {
     RETURN_IF_ERROR(order(HelperCall::measure, {}, limit));
@@ -95,7 +97,8 @@ class HelperLun : public Lun {
   Descriptor helper_;  // its pidfd
   bool open_ = false;
   uint64_t size_bytes_ = 0;
-  uint64_t unit_attentions_ = 0;
+  uint64_t unit_attentions_ = 0, reset_attentions_ = 0;
+  ResetRoute reset_route_ = ResetRoute::unknown;
   bool stands_by_ = false;
 };
 
@@ -154,6 +157,8 @@ Result<std::string> HelperLun::call(HelperCall what, const Arguments& arguments,
   size_bytes_ = in.number();
   unit_attentions_ = in.number();
   stands_by_ = in.number() != 0;
+  reset_attentions_ = in.number();
+  reset_route_ = static_cast<ResetRoute>(in.number());
   if (!ok) return fail(get_error(in));
   return std::string(in.text());
 }

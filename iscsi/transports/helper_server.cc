@@ -118,6 +118,7 @@ void serve_helper(int fd) {
     FrameWriter reply;
     reply.number(out.ok ? 1 : 0).number(lun.is_open() ? 1 : 0).number(lun.size_bytes());
     reply.number(lun.unit_attention_count()).number(lun.stands_by() ? 1 : 0);
+    reply.number(lun.reset_attention_count()).number(static_cast<uint64_t>(lun.reset_route()));
     if (out.ok)
       reply.text(out.values.take());
     else

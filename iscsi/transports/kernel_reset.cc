@@ -130,11 +130,15 @@ int send_kernel_reset(int fd, Duration limit) {
   return interrupted && error != 0 ? ETIMEDOUT : error;
 }
 
-bool is_on_linux_iscsi_target(const std::string& device) {
+bool is_on_linux_target(const std::string& device) {
   Capabilities known;
   known.vendor = disk::attribute(disk::block_folder(device) + "/device/vendor");
   known.identities = {disk::identity_of("/sys", base_name(device))};
-  return known.is_linux_target() && disk::iscsi_session(device).has_value();
+  return known.is_named_linux_target();
+}
+
+bool is_on_linux_iscsi_target(const std::string& device) {
+  return is_on_linux_target(device) && disk::iscsi_session(device).has_value();
 }
 
 bool is_driver_without_reset(const std::string& driver) {

@@ -14,7 +14,9 @@ namespace holdfast::scsi {
 // waiting after `limit`. Some host adapters cannot be interrupted, so the call can take longer.
 int send_kernel_reset(int fd, Duration limit);
 
-// Returns true if the kernel disk `device` belongs to Linux' own iSCSI target. Sends no command.
+// Returns true if the kernel disk `device` belongs to Linux' own target. Sends no command.
+bool is_on_linux_target(const std::string& device);
+// The same, if the kernel also has an iSCSI session to that target.
 bool is_on_linux_iscsi_target(const std::string& device);
 
 // `driver` is the proc_name of a SCSI host.

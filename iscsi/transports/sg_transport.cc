@@ -25,6 +25,7 @@
 #include "iscsi/scsi/transport.h"
 #include "iscsi/transports/block_queue.h"
 #include "iscsi/transports/kernel_reset.h"
+#include "iscsi/transports/reset_route.h"
 
 namespace holdfast::scsi {
 namespace {
@@ -49,6 +50,7 @@ class SgTransport : public Transport {
   bool is_open() const override { return fd_ >= 0; }
   Result<Completion> execute(const Command& command, const Deadline& deadline) override;
   Status lun_reset(const Deadline& deadline) override;
+  ResetRoute reset_route() const override { return reset_route_; }
   bool has_block_reads() const override { return true; }
   Status read_blocks(uint64_t offset, void* buffer, size_t size, const Deadline& deadline) override {
     return queue_->read(offset, buffer, size, deadline);
@@ -64,6 +66,7 @@ class SgTransport : public Transport {
   const bool is_quorum_;
   int fd_ = -1;
   size_t transfer_bytes_max_ = 0;
+  ResetRoute reset_route_ = ResetRoute::unknown;
   std::unique_ptr<BlockQueue> queue_;
   std::optional<KernelReset> reset_;
 };
@@ -105,6 +108,7 @@ Status SgTransport::open(const Deadline&) {
                 fmt::format("Device {} cannot be opened", name_), why);
   }
   queue_ = std::make_unique<BlockQueue>(fd_, name_);
+  reset_route_ = reset_route_of(name_);
   // What the host adapter takes in one command; one that does not say takes this much.
   constexpr unsigned short modest_sectors = 256;
   unsigned short sectors = 0;

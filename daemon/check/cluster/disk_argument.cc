@@ -70,19 +70,24 @@ int expand_disk_suffix(Context& context, DiskAccess access, std::string* name) {
   return exit_ok;
 }
 
-void warn_of_absent_disks(Context& context, const std::vector<api::Command>& commands) {
-  std::set<std::string> absent;
-  const auto check = [&](const std::string& name) {
-    if (const auto identity = disk::identify(name); identity && !disk::find_paths(*identity))
-      absent.insert(*identity);
-  };
+std::vector<std::string> disks_named_in(const std::vector<api::Command>& commands) {
+  std::vector<std::string> names;
   for (const auto& command : commands) {
-    if (command.verb() == api::Command::QUORUM_REPLACE) check(command.target());
+    if (command.verb() == api::Command::QUORUM_REPLACE) names.push_back(command.target());
     for (const auto& property : command.properties()) {
-      if (property.name() == "Device" && !property.value().empty()) check(property.value());
-      if (property.name() == "Witnesses") std::ranges::for_each(property.list(), check);
+      if (property.name() == "Device" && !property.value().empty()) names.push_back(property.value());
+      if (property.name() == "Witnesses")
+        names.insert(names.end(), property.list().begin(), property.list().end());
     }
   }
+  return names;
+}
+
+void warn_of_absent_disks(Context& context, const std::vector<api::Command>& commands) {
+  std::set<std::string> absent;
+  for (const auto& name : disks_named_in(commands))
+    if (const auto identity = disk::identify(name); identity && !disk::find_paths(*identity))
+      absent.insert(*identity);
   if (absent.empty()) return;
   const auto list = list_disks(context);
   if (!list)

@@ -12,6 +12,7 @@
 #include "model/health/test_results.h"
 #include "ops/nodes/preflight.h"
 #include "ops/session/service.h"
+#include "resources/physical-disk/exercise.h"
 
 namespace holdfast::ops {
 namespace {
@@ -54,6 +55,10 @@ std::string remark_of(const DiskPart& part) {
   for (const auto& step : part.answer->steps())
     if (!step.text().empty()) return step.text();
   return "some";
+}
+
+bool has_remark(const DiskPart& part, const char* remark) {
+  return std::ranges::count(part.answer->steps(), remark, &api::ExerciseStep::text) != 0;
 }
 
 // Returns the code ok if the node completed its role.
@@ -139,10 +144,18 @@ void validate_exercise(const std::string& disk, const DiskPart& held, const Disk
                     ? fmt::format("Run on that node: holdfast disk probe --exercise {}", shell_word(disk))
                     : own->hint);
   }
-  if (first.code == ErrorCode::ok && second.code == ErrorCode::ok)
+  if (first.code != ErrorCode::ok || second.code != ErrorCode::ok) return;
+  report->remarks.push_back(
+      fmt::format("{} wrote to {} ({}) until {} took it over in {}; then {} could not write any more",
+                  held.node, disk, remark_of(held), taken.node, remark_of(taken), held.node));
+  if (has_remark(held, disk::reset_seen_remark))
+    report->remarks.push_back(fmt::format("The LUN reset of {} reached the target, which reported it to {}",
+                                          taken.node, held.node));
+  if (has_remark(held, disk::reset_unseen_remark))
     report->remarks.push_back(
-        fmt::format("{} wrote to {} ({}) until {} took it over in {}; then {} could not write any more",
-                    held.node, disk, remark_of(held), taken.node, remark_of(taken), held.node));
+        fmt::format("The target did not report the LUN reset of {} to {}, so the test does not prove that "
+                    "the reset arrives",
+                    taken.node, held.node));
 }
 
 Status exercise_disk(const Context& context, const std::vector<CheckedNode>& nodes, const std::string& disk,

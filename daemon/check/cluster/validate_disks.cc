@@ -7,6 +7,7 @@
 #include "check/report/most_frequent.h"
 #include "holdfast/named.h"
 #include "iscsi/block/nvme_controllers.h"
+#include "model/codes/codes.h"
 #include "model/state/facts.h"
 #include "proto/published.h"
 
@@ -171,6 +172,9 @@ void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) 
     report->looked(node.name, "disks");
     for (const auto& warning : node.node_preflight.target_warnings())
       report->warn(node.name, "disks", warning);
+    for (const auto& warning : node.status.warning_details())
+      if (warning.code() == core::warning::quorum_reset_missing)
+        report->warn(node.name, "quorum", warning.text());
     for (const auto& disk : node.node_preflight.disks())
       by_resource[disk.resource()].push_back({node.name, &disk});
   }

@@ -6,6 +6,7 @@
 #include "check/probes/question.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/nvme/tcp_paths.h"
+#include "iscsi/transports/reset_route.h"
 #include "monitor/runtime/monitor.h"
 #include "proto/api.pb.h"
 #include "proto/monitor.pb.h"
@@ -145,6 +146,15 @@ disk::AttachedDisks list_attached(const Exercise& asked) {
   return disks;
 }
 
+// A disk of the cluster is not new, and passes. A disk that is absent on this node also passes.
+Status check_new_disk(const Exercise& asked) {
+  const std::string& name = asked.disk().disk();
+  const auto is_same = [&](const auto& taken) { return same_disk(taken.disk(), name); };
+  if (name.empty() || std::ranges::any_of(asked.taken(), is_same)) return {};
+  const auto device = disk::find_paths(name);
+  return device ? scsi::check_can_stop_writes(device->paths, in_use_as(asked, name).empty()) : Status{};
+}
+
 }  // namespace
 
 int exercise_main(const std::string& question, const std::string& answer) {
@@ -152,10 +162,12 @@ int exercise_main(const std::string& question, const std::string& answer) {
   if (!read_question(question, &asked)) return exit_usage;
   api::Exercise out;
   out.mutable_disk();  // An answer without any field would count as a crash.
-  if (asked.part() == api::ExerciseRequest::LIST || asked.part() == api::ExerciseRequest::LIST_CONTENTS)
+  if (asked.part() == api::ExerciseRequest::LIST || asked.part() == api::ExerciseRequest::LIST_CONTENTS) {
     *out.mutable_attached_disks() = list_attached(asked);
-  else if (const Status done = run(asked, &out); !done)
+    if (const Status safe = check_new_disk(asked); !safe) add_steps({{"stop writes", safe, ""}}, &out);
+  } else if (const Status done = run(asked, &out); !done) {
     out.mutable_disk()->set_error(done.error().text());
+  }
   add_answer(answer, out);
   return exit_orderly;
 }

@@ -19,6 +19,7 @@
 #include "iscsi/block/storage_system.h"
 #include "iscsi/probe/target_pings.h"
 #include "iscsi/scsi/lun.h"
+#include "iscsi/transports/reset_route.h"
 #include "monitor/runtime/monitor.h"
 #include "netaddr/netlink.h"
 #include "netaddr/ping.h"
@@ -85,6 +86,9 @@ api::NodePreflight look_at_disk(const Look::Disk& asked) {
     return seen;
   }
   out.set_advice(disk::missing_map_warning(*device));
+  if (const Status safe = scsi::check_can_stop_writes(device->paths, !asked.held()); !safe)
+    append_item(*out.mutable_advice(), ". ",
+                fmt::format("Disk {} cannot fail over safely: {}", device->identity, safe.error().text()));
   // A command to a disk in use could consume the unit attention that its writer needs.
   if (asked.held() && device->kernel()) {
     out.set_size_bytes(disk::bytes_of(device->node()));

@@ -206,6 +206,16 @@ void Core::fill_runtime(api::Status* s) const {
          fmt::format("node '{}' has {} paths to the quorum LUN, and {}", s->node_name(), quorum_paths_.size(),
                      broken == quorum_paths_.size() ? "none works" : "only one is left"),
          fmt::format("Check them with: holdfast --node {} quorum status", s->node_name()));
+  const auto warn_of_missing_reset = [&](const LunQueue& queue) {
+    if (queue.fencing_problem)
+      warn(s, warning::quorum_reset_missing, {.node = s->node_name()},
+           fmt::format("node '{}' cannot take over the quorum safely: {}", s->node_name(),
+                       queue.fencing_problem->message),
+           queue.fencing_problem->hint);
+  };
+  if (!quorum_.has_witnesses()) warn_of_missing_reset(lane_);
+  for (const auto& witness : all_witnesses(quorum_.witnesses().newest().witnesses()))
+    if (const Witness* found = quorum_.witnesses().find(witness.id())) warn_of_missing_reset(found->queue);
   if (!quorum_.proven_at().is_never())
     q->set_beacon_age_ms(static_cast<uint64_t>(std::max<int64_t>(0, (now_ - quorum_.proven_at()).ms())));
   for (const NodeId id : m.view().set()) {

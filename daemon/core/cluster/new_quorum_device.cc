@@ -122,7 +122,7 @@ Task<Status> NewQuorumDevice::take(ReservationKey own, bool of_any_epoch) {
     return !reset && reset.error().code == ErrorCode::unsupported && queue_.preempt_and_abort;
   };
   // PREEMPT AND ABORT cannot end the writes of a nexus that has lost its registration.
-  if (held->is_none() && queue_.preempt_and_abort) {
+  if (held->is_none() && queue_.preempt_and_abort && !queue_.swallows_reset) {
     const Status reset = co_await simple(LunOp::Kind::lun_reset);
     if (needs_abort(reset))
       co_return fail(ErrorCode::unsupported,
@@ -138,7 +138,8 @@ Task<Status> NewQuorumDevice::take(ReservationKey own, bool of_any_epoch) {
   else
     co_await simple(LunOp::Kind::preempt, own, *held);
   ok = co_await simple(LunOp::Kind::lun_reset);
-  if (needs_abort(ok) && !held->is_none()) ok = co_await simple(LunOp::Kind::preempt, own, own);
+  if (needs_abort(ok) && (!held->is_none() || queue_.swallows_reset))
+    ok = co_await simple(LunOp::Kind::preempt, own, own);
   if (!ok) co_return ok;
   auto now = co_await holder();
   if (!now) co_return fail(now.error());

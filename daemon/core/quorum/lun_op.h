@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -61,6 +62,8 @@ struct LunResult {
   std::vector<ReservationKey> keys;         // read_keys
   uint64_t lun_bytes = 0;                   // open
   bool preempt_and_abort = false;           // open: the target has the command
+  bool swallows_reset = false;              // open: the adapter does not pass a LUN reset to the target
+  std::optional<Error> fencing_problem;     // open: why a takeover cannot stop the writes of the last owner
   bool write_protected = false;             // open
   std::vector<std::string> identities;      // open
   std::vector<std::string> storage_system;  // open: the names of the array

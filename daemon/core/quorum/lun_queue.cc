@@ -53,6 +53,8 @@ void LunQueue::on_result(LunResult result, Instant now) {
       identities = result.identities;
       storage_system = result.storage_system;
       preempt_and_abort = result.preempt_and_abort;
+      swallows_reset = result.swallows_reset;
+      fencing_problem = result.fencing_problem;
     }
   } else if (result.session_lost() || await->op.kind == LunOp::Kind::close) {
     open = false;

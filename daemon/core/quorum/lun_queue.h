@@ -59,6 +59,8 @@ class LunQueue {
   std::vector<std::string> storage_system;
   std::vector<std::string> identities;
   bool preempt_and_abort = false;
+  bool swallows_reset = false;  // with `preempt_and_abort`, each reset then fails as unsupported
+  std::optional<Error> fencing_problem;
   std::string last_error;
   uint64_t open_count = 0;  // as last read
   Instant used_at;  // of the last write other than a disk heartbeat, or of the last change of `open_count`

@@ -79,8 +79,9 @@ Task<bool> QuorumSession::resume(ReservationKey own) {
 // The target has lost its reservations.
 Task<bool> QuorumSession::reserve(ReservationKey own) {
   // PREEMPT AND ABORT cannot end the writes of a nexus that has lost its registration. Without a reset the
-  // LUN must stay unreserved, because the next challenger would trust the reservation.
-  if (queue_.preempt_and_abort) {
+  // LUN must stay unreserved, because the next challenger would trust the reservation. Behind an adapter that
+  // swallows the reset, releases up to 0.4.0 reserve the LUN by themselves, and clusters rely on that.
+  if (queue_.preempt_and_abort && !queue_.swallows_reset) {
     const auto reset = co_await simple(LunOp::Kind::lun_reset);
     if (reset.code == ErrorCode::unsupported)
       queue_.last_error =
@@ -92,6 +93,7 @@ Task<bool> QuorumSession::reserve(ReservationKey own) {
   if (!registered.ok()) co_return false;
   const auto reserved = co_await simple(LunOp::Kind::reserve, own);
   if (!reserved.ok()) co_return false;
+  if (queue_.swallows_reset) co_return co_await end_own_writes(own);
   const auto ended = co_await simple(LunOp::Kind::lun_reset);
   co_return ended.ok();
 }

@@ -42,6 +42,7 @@ void add_setup_verb(CLI::App* root, Registry& r) {
   list("--ssh", o->ssh, "NAME=VALUE", "Set an option of ssh_config(5), such as Port=2222");
   v->add_flag("--no-watchdog", o->no_watchdog, "Do not configure a watchdog");
   v->add_flag("--no-fencing-test", o->no_fencing_test, "Skip the fencing test, which needs an empty disk");
+  v->add_flag("--force", o->force, "Accept a quorum disk that cannot fail over safely");
   v->add_flag("--keep-witnesses", o->keep_witnesses, "Do not change to the recommended witnesses");
   v->add_flag("--dry-run", o->dry_run, "Show the next plan, but change nothing");
 }
@@ -99,7 +100,8 @@ void add_cluster_verbs(CLI::App* root, Registry& r) {
                 "Keep the local replica in this directory. Default: /var/lib/holdfast");
   v->add_option("--runtime-dir", create->runtime_dir,
                 "Keep the socket and locks in this directory. Default: /run/holdfast");
-  v->add_flag("--force", create->force, "Overwrite existing data on the quorum LUN");
+  v->add_flag("--force", create->force,
+              "Overwrite existing data on the quorum LUN, and accept a LUN that cannot fail over safely");
   v->add_flag("--no-start", create->no_start, "Do not enable or start holdfastd");
 
   auto join = std::make_shared<JoinOptions>();

@@ -24,6 +24,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
                 "iscsi://… or /dev/disk/by-id/…, or - to read it from standard input")
       ->required();
   v->add_option("--old", replace->object, "Replace only this witness of several")->option_text("DEVICE");
+  v->add_flag("--force", replace->force, "Accept a disk that cannot fail over safely");
   auto set = std::make_shared<QuorumSetOptions>();
   v = r.verb(quorum, "set", "Add, remove or replace witnesses while the cluster runs",
              "  holdfast quorum set node:n1 node:n2 /dev/disk/by-id/wwn-0x6001405…\n"
@@ -32,7 +33,9 @@ void add_other_verbs(CLI::App* root, Registry& r) {
              "administrator of a witness is trusted like that of an array.",
              set, quorum_set);
   v->add_option("DEVICE", set->devices, "node:NAME, witness://…, iscsi://… or /dev/disk/by-id/…")->required();
-  v->add_flag("--force", set->force, "Format a witness even if it has updates that the cluster lacks");
+  v->add_flag("--force", set->force,
+              "Format a witness even if it has updates that the cluster lacks, and accept a disk that cannot "
+              "fail over safely");
 
   auto verify = std::make_shared<VerifyOptions>();
   v = r.verb(quorum, "verify", "Check the quorum LUN or each witness for damage, without changing it",

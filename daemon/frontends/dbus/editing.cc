@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "check/cluster/new_disks.h"
 #include "frontends/dbus/as_user.h"
 #include "frontends/dbus/queries/agents.h"
 #include "frontends/dbus/queries/readiness.h"
@@ -163,6 +164,7 @@ Result<Json> configure(const ops::Context& context, client::Client& client, Comm
   // A caller who cannot read secrets must get the permission error, on which polkit is asked.
   RETURN_IF_ERROR(client.call(access_probe(), ops::service_timeout));
   RETURN_IF_ERROR(tie_to_stored_values(client, seen, &command));
+  if (!command.force()) RETURN_IF_ERROR(ops::refuse_unsafe_disks(context, {command}));
   api::Apply changes;
   *changes.add_commands() = command;
   if (!dry_run) {
@@ -220,6 +222,7 @@ Result<Json> create_from_template(const ops::Context& context, client::Client& c
   HOLDFAST_TRY(const auto wanted, ops::fill_in(source, use.group, use.parameters));
   HOLDFAST_TRY(const auto present, ops::read_database(client));
   HOLDFAST_TRY(const auto changes, ops::plan_additions(present, wanted));
+  RETURN_IF_ERROR(ops::refuse_unsafe_disks(context, {changes.commands().begin(), changes.commands().end()}));
   HOLDFAST_TRY(const auto response, ops::submit_changes(client, changes, dry_run));
   Json result = result_json(changes, response, ops::time_unit_warnings(wanted));
   if (!dry_run) return result;

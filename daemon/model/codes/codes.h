@@ -50,6 +50,7 @@ inline constexpr const char* node_stopped = "node-stopped";
 inline constexpr const char* property_ignored = "property-ignored";
 inline constexpr const char* quorum_degraded = "quorum-degraded";
 inline constexpr const char* quorum_paths_failed = "quorum-paths-failed";
+inline constexpr const char* quorum_reset_missing = "quorum-reset-missing";
 inline constexpr const char* quorum_unreachable = "quorum-unreachable";
 inline constexpr const char* replica_diverged = "replica-diverged";
 inline constexpr const char* resource_failed = "resource-failed";

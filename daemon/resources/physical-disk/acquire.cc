@@ -79,8 +79,17 @@ Status join(scsi::Lun& lun, const Claim& claim) {
 // PREEMPT AND ABORT cannot end the writes of a node that has lost its registration. Without a reset the disk
 // must stay unreserved, because the next owner would trust the reservation. Returns true if only a reset can
 // follow the RESERVE.
-Result<bool> check_may_reserve(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can) {
+Result<bool> check_may_reserve(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can,
+                               std::string* warning) {
   if (claim.is_first_use || !can.may_abort()) return false;
+  // Releases up to 0.4.0 start such a disk by themselves, and clusters rely on that.
+  if (lun.reset_route() == scsi::ResetRoute::swallowed) {
+    *warning =
+        "The disk had lost its reservation, and its emulated adapter does not pass a LUN reset to the "
+        "target. "
+        "If the last owner had a pending write, check the data. The next start clears this warning";
+    return false;
+  }
   HOLDFAST_TRY(const bool reset,
                scsi::reset_if_possible(lun, can, claim.command_limit, claim.keep_waiting_for_reset));
   if (reset) return true;
@@ -180,7 +189,8 @@ Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabili
         claim.nvme_fence->take(lun, {can.nvme.host_id, now.key, claim.own, limit, now.key.counter() == 0}));
     return confirm_nvme_disk(lun, claim, now.key, warning);
   }
-  HOLDFAST_TRY(const bool only_reset, now.held() ? Result<bool>(false) : check_may_reserve(lun, claim, can));
+  HOLDFAST_TRY(const bool only_reset,
+               now.held() ? Result<bool>(false) : check_may_reserve(lun, claim, can, warning));
   RETURN_IF_ERROR(join(lun, claim));
   // Held by us already: an earlier attempt may have ended before its reset.
   bool reset = now.held() && now.key == claim.own;
@@ -292,6 +302,7 @@ Status acquire(Luns& luns, const Claim& claim, Taken* paths) {
   paths->registered.assign(luns.size(), false);
   paths->unshared.clear();
   paths->type = can.data_disk_type();
+  paths->may_abort = can.may_abort();
   for (size_t i = 0; i < luns.size(); ++i) {
     if (luns[i].get() == first) {
       paths->serving = i;

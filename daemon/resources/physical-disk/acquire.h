@@ -47,7 +47,8 @@ struct Taken {
   std::vector<bool> registered;  // by which paths this node may write; one that does not answer is left out
   std::vector<size_t> unshared;  // paths that do not show the reservation, and are therefore left out
   scsi::ReservationType type{};  // for verify()
-  std::string warning;           // about an NVMe target that may be unable to fence; may be empty
+  bool may_abort = false;        // the target has a usable PREEMPT AND ABORT
+  std::string warning;           // about storage that may be unable to fence; may be empty
 };
 
 // After ok the reservation was read back as ours, on a LUN that no older command can change any more.

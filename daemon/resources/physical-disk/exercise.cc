@@ -33,11 +33,15 @@ class Exercise {
     const bool held = step("register", join()) &&
                       step("remove the keys of an earlier test", clear_leftovers()) &&
                       step("reserve", take({})) && step("check that the disk is empty", read_zeros());
+    const uint64_t own_resets = resets_seen();
     const bool lost = held && step("write until the other node takes over", write_until_refused());
     if (lost) steps_.back().remark = counted(written_, "write");
-    if (lost) step("check that writes are now refused", refused_everywhere());
+    const bool is_fenced = lost && step("check that writes are now refused", refused_everywhere());
     // Let the other node release the disk, even after an error here.
     if (const Status told = held ? tell_end() : Status{}; !told) step("end", told);
+    // The other node has finished its takeover by now, including the reset.
+    if (is_fenced && needs_reset_ && steps_.back().result)
+      steps_.back().remark = resets_seen() > own_resets ? reset_seen_remark : reset_unseen_remark;
     if (const Status left = leave(); !left) step("clean up", left);
     return std::move(steps_);
   }
@@ -71,6 +75,9 @@ class Exercise {
       if (!done.passed)
         step(fmt::format("{} on {}", done.name, done.path), fail(ErrorCode::unsupported, done.detail));
     if (steps_.back().result && test.lacks_reset) steps_.back().remark = "the storage has no LUN reset";
+    if (steps_.back().result && test.swallows_reset)
+      steps_.back().remark =
+          "the emulated adapter does not pass a LUN reset on, so takeovers use PREEMPT AND ABORT";
     return std::move(steps_);
   }
 
@@ -81,6 +88,13 @@ class Exercise {
   }
   scsi::Lun& serving() { return *luns_[serving_]; }
   Status opened(scsi::Lun& lun) const { return lun.ensure_open(order_.command_limit); }
+
+  // Call this after a command on each path. Otherwise a path can still have an earlier unit attention.
+  uint64_t resets_seen() const {
+    uint64_t count = 0;
+    for (const auto& lun : luns_) count += lun->reset_attention_count();
+    return count;
+  }
 
   // Polls until the condition holds. Errors are retried, because the other node's reset aborts commands and
   // sessions.
@@ -107,6 +121,7 @@ class Exercise {
     if (type_ != scsi::ReservationType::none) return {};
     HOLDFAST_TRY(const auto can, lun.capabilities(order_.command_limit));
     type_ = can.data_disk_type();
+    needs_reset_ = !can.may_abort();
     return {};
   }
 
@@ -321,6 +336,7 @@ class Exercise {
   const ReservationKey own_, other_;
   const std::vector<uint8_t> zeros_ = std::vector<uint8_t>(block_bytes);
   scsi::ReservationType type_ = scsi::ReservationType::none;  // set by learn_type()
+  bool needs_reset_ = false;                                  // for a takeover; set by learn_type()
   size_t serving_ = 0;
   uint64_t written_ = 0;
   ExerciseSteps steps_;

@@ -39,6 +39,10 @@ struct ExerciseStep {
 };
 using ExerciseSteps = std::vector<ExerciseStep>;  // Ends with the first failed step.
 
+// If the takeover depends on the LUN reset, a step of hold_and_lose() has one of these remarks.
+inline constexpr const char* reset_seen_remark = "saw the LUN reset";
+inline constexpr const char* reset_unseen_remark = "saw no LUN reset";
+
 // Returns why the disk must not be tested, or an empty string if it is free. It only reads.
 Result<std::string> why_not_free(scsi::Lun& lun, uint16_t tag, Duration limit);
 

@@ -8,6 +8,7 @@
 
 #include "acquire.h"
 #include "base/disk_identity.h"
+#include "base/published_names.h"
 #include "base/text/shell_word.h"
 #include "base/time/clock.h"
 #include "fs-hooks/mounts/fstab.h"
@@ -21,6 +22,7 @@
 #include "iscsi/block/nvme_controllers.h"
 #include "iscsi/block/partitions.h"
 #include "iscsi/scsi/join.h"
+#include "iscsi/transports/reset_route.h"
 #include "kmod/user/gate.h"
 #include "left_mounts.h"
 #include "nvme_disk.h"
@@ -161,6 +163,7 @@ class PhysicalDisk : public sdk::Instance {
         NvmeDisk::prepare(device, nvme_records(context), &claim, [host = host_] { host.request_check(); }));
     HOLDFAST_TRY(const Taken taken, take(*worker, claim, nvme.get()));
     note_unshared_paths(taken, working);
+    may_abort_ = taken.may_abort;
     publish_warning(device);
     type_ = taken.type;
     joined_.clear();
@@ -192,11 +195,12 @@ class PhysicalDisk : public sdk::Instance {
   }
 
   // Of a disk that the kernel attaches the service knows by itself whether a path leads to it.
-  static Status preflight(const sdk::Context& context) {
+  static Result<std::string> preflight(const sdk::Context& context) {
     const auto device =
         identify(context.text("Device")).and_then([](const auto& identity) { return find_paths(identity); });
-    if (!device) return device.error().code == ErrorCode::not_found ? Status() : fail(device.error());
-    if (!device->kernel()) return answers(*device, initiator_of(context));
+    if (!device && device.error().code == ErrorCode::not_found) return std::string();
+    RETURN_IF_ERROR(device);
+    if (!device->kernel()) return answers(*device, initiator_of(context)).map([] { return std::string(); });
     // An array can stop answering while its sessions stay up. The owner has noticed that.
     if (context.text("IsSilent") == "1") RETURN_IF_ERROR(answers(*device, initiator_of(context)));
     if (is_served_whole(context)) {
@@ -211,7 +215,9 @@ class PhysicalDisk : public sdk::Instance {
         return fail(ErrorCode::busy,
                     fmt::format("line {} of /etc/fstab mounts disk {} at boot", line, device->identity), 0,
                     fs::how_to_take_out(line));
-    return {};
+    // A readiness problem would keep the disk from failing over to this node.
+    const Status safe = scsi::check_can_stop_writes(device->paths, false);
+    return safe ? std::string() : note_mark + safe.error().text();
   }
 
   // A target that is added to the online disk cannot open it while its partitions are mapped.
@@ -366,8 +372,10 @@ class PhysicalDisk : public sdk::Instance {
   }
 
   void publish_warning(const Device& device) {
-    host_.publish_if_set("Warning",
-                         fencing_warning_.empty() ? missing_map_warning(device) : fencing_warning_);
+    std::string warning = fencing_warning_.empty() ? missing_map_warning(device) : fencing_warning_;
+    if (const Status routes = may_abort_ ? Status{} : scsi::check_reset_routes(device.paths); !routes)
+      append_item(warning, ". ", "The disk cannot fail over safely: " + routes.error().text());
+    host_.publish_if_set("Warning", warning);
   }
 
   // A path that is away now may not write when it comes back, until it is registered. dm-multipath would use
@@ -565,7 +573,7 @@ class PhysicalDisk : public sdk::Instance {
   // Touched by serialised calls only.
   std::string initiator_;
   int64_t isid_qualifier_ = 1;
-  bool served_whole_ = false, mirror_half_ = false;
+  bool served_whole_ = false, mirror_half_ = false, may_abort_ = false;
   scsi::ReservationType type_{};
   std::set<std::string> joined_;    // paths that are registered
   std::set<std::string> unshared_;  // paths that have reservations of their own, and are never registered

@@ -56,6 +56,8 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
       auto capabilities = lun.capabilities(op.deadline);
       if (capabilities) {
         r.preempt_and_abort = capabilities->may_abort();
+        r.swallows_reset = lun.reset_route() == scsi::ResetRoute::swallowed;
+        abort_replaces_reset_ = r.swallows_reset && r.preempt_and_abort;
         is_linux_target_ = capabilities->is_linux_target();
         r.write_protected = capabilities->write_protected;
         r.identities = capabilities->identities;
@@ -96,6 +98,8 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
       break;
     case LunOp::Kind::lun_reset:
       take(scsi::reset_and_wait(lun, is_linux_target_, op.deadline, keep_waiting));
+      if (r.ok() && abort_replaces_reset_)
+        take(fail(ErrorCode::unsupported, "the emulated adapter does not pass a LUN reset to the target"));
       break;
     case LunOp::Kind::read:
       r.data.resize(op.size_bytes);

@@ -30,6 +30,8 @@ class LunExecutor {
         guard_(pending_->of(device_)) {}
 
   core::LunResult run(const core::LunOp& op, const scsi::KeepWaitingForReset& keep_waiting = {});
+  // True if the adapter swallows the reset, and the target has a usable PREEMPT AND ABORT.
+  bool abort_replaces_reset() const { return abort_replaces_reset_; }
   void close() {
     if (lun_) lun_->close();
   }
@@ -48,7 +50,7 @@ class LunExecutor {
   const std::shared_ptr<PendingWrites> pending_;
   QuorumFence fence_;      // of `lun_`
   SharedHostGuard guard_;  // of `lun_`
-  bool is_linux_target_ = false;
+  bool is_linux_target_ = false, abort_replaces_reset_ = false;
   bool has_read_data_ = false;  // at the start of the device, in this session
   Instant read_only_until_;
 };

@@ -44,6 +44,11 @@ void QuorumDisk::execute(core::LunOp op) {
       const std::lock_guard lock(state->mutex);
       return state->completed != nullptr;
     });
+    if (op.kind == core::LunOp::Kind::reserve && result.ok() && state->executor.abort_replaces_reset())
+      log(Priority::warning,
+          "The quorum LUN had no reservation, and its emulated adapter does not pass a LUN reset to the "
+          "target. "
+          "If the last owner had a pending write, run: holdfast quorum verify");
     if (const std::lock_guard lock(state->mutex); state->completed) state->completed(std::move(result));
   });
 }

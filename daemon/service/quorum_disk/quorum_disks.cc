@@ -6,6 +6,7 @@
 #include "iscsi/block/disk_name.h"
 #include "iscsi/block/storage_system.h"
 #include "iscsi/nvme/tcp_paths.h"
+#include "iscsi/transports/reset_route.h"
 #include "journal/journal.h"
 #include "storage/quorum/open_lun.h"
 
@@ -14,13 +15,14 @@ namespace {
 
 using PathErrors = std::map<std::string, std::string>;
 
-// Returns nothing for a file, and for a disk that has disappeared since it was opened.
-std::vector<std::string> array_names_of(const std::string& device) {
-  std::vector<std::string> names;
-  if (const auto found =
-          disk::identify(device).and_then([](const auto& name) { return disk::find_paths(name); }))
-    for (const auto& name : disk::storage_system_names(*found)) names.push_back(to_utf8(name));
-  return names;
+// Completes the result of an open. Adds nothing for a file, or for a disk that has disappeared since.
+void add_facts_of_paths(const std::string& device, core::LunResult* opened) {
+  const auto found = disk::identify(device).and_then([](const auto& name) { return disk::find_paths(name); });
+  if (!found) return;
+  for (const auto& name : disk::storage_system_names(*found)) opened->storage_system.push_back(to_utf8(name));
+  if (opened->preempt_and_abort) return;
+  if (const Status routes = scsi::check_reset_routes(found->paths); !routes)
+    opened->fencing_problem = routes.error();
 }
 
 nvme::Records records_of(const NodeConfig& config) {
@@ -98,7 +100,7 @@ QuorumDisk& QuorumDisks::disk_of(uint8_t slot) {
   const auto completion = [opened, report = report_, is_first, is_removed = is_first_removed_,
                            paths = paths_](core::LunResult result) {
     if (is_first && *is_removed) paths->set({}, {});  // A late command may have recorded them again.
-    if (result.lun_bytes != 0) result.storage_system = array_names_of(*opened);
+    if (result.lun_bytes != 0) add_facts_of_paths(*opened, &result);
     report(core::LunCompleted{std::move(result)});
   };
   disk = std::make_unique<QuorumDisk>(is_first ? find("").value_or(nullptr) : nullptr, completion, find,

@@ -16,10 +16,13 @@
 #include "base/text/shell_word.h"
 #include "base/version.h"
 #include "base/witness_name.h"
+#include "iscsi/block/disk.h"
+#include "iscsi/block/disk_name.h"
 #include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/clear_all.h"
 #include "iscsi/scsi/reset.h"
+#include "iscsi/transports/reset_route.h"
 #include "model/configuration/rebuild.h"
 #include "model/database/tree.h"
 #include "model/lun/layout.h"
@@ -114,6 +117,22 @@ Status check_paths(const NodeConfig& config, const std::function<void(const std:
   HOLDFAST_TRY(const auto all,
                open_all_paths(config.quorum.device, config.quorum.initiator_name, session, deadline));
   return scsi::check_shared_reservations(all.paths, idle_key(config), deadline);
+}
+
+// Fails if a takeover of the quorum would depend on a reset that does not reach the target. With `only_warns`,
+// calls `warn` instead.
+Status check_quorum_reset(scsi::Lun& lun, const NodeConfig& config, bool only_warns,
+                          const std::function<void(const std::string&)>& warn) {
+  HOLDFAST_TRY(const auto can, lun.capabilities(deadline));
+  if (can.may_abort() || !can.persistent_reservations) return {};
+  const auto found =
+      disk::identify(config.quorum.device).and_then([](const auto& name) { return disk::find_paths(name); });
+  Status checked = found ? scsi::check_reset_routes(found->paths) : Status{};
+  if (checked) checked = scsi::check_reset_arrives(lun, can, deadline);
+  if (checked) return {};
+  if (checked.error().code == ErrorCode::unsupported && !only_warns) return checked;
+  warn(fmt::format("The quorum may not fail over safely: {}", checked.error().text()));
+  return scsi::come_back(lun, deadline);
 }
 
 Status as_format_error(const NodeConfig& config, Status status) {
@@ -321,6 +340,10 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
     const auto held = lun.read_reservation(deadline);
     if (!held || (held->held() && !options.force)) return {};
     RETURN_IF_ERROR(as_format_error(config, check_paths(config, options.warn)));
+    if (Status safe = check_quorum_reset(lun, config, options.force, options.warn); !safe) {
+      safe.error().hint += ". To accept the risk, repeat the command with --force";
+      return as_format_error(config, safe);
+    }
     const std::string& device = config.quorum.device;
     nvme::HostFence fence(device, nvme::connector(device, deadline), {}, "disk release --force");
     return as_format_error(config,
@@ -388,6 +411,7 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
       return Status{};
     };
     RETURN_IF_ERROR(unless_forced(check_paths(config, warn)));
+    RETURN_IF_ERROR(check_quorum_reset(lun, config, true, warn));
     // With the records of holdfastd, either program can finish a takeover that the other has begun.
     const std::string& device = config.quorum.device;
     nvme::HostFence fence(device, nvme::connector(device, deadline),

@@ -14,7 +14,7 @@
 namespace holdfast {
 
 struct FormatOptions {
-  bool force = false;  // overwrite what the LUN holds
+  bool force = false;  // overwrite the contents of the LUN, and accept a LUN reset that does not arrive
   std::string cluster_id, cluster_name;
   std::string node_name;                    // the first node, id 1
   std::vector<std::string> node_addresses;  // "network=address"

@@ -8,6 +8,7 @@
 #include "base/witness_name.h"
 #include "build_config.h"
 #include "check/cluster/disk_argument.h"
+#include "check/cluster/new_disks.h"
 #include "frontends/cli/common/actions.h"
 #include "iscsi/block/disk_name.h"
 #include "model/lun/survival.h"
@@ -94,9 +95,9 @@ SetPreview preview_set(const api::Status& status, const std::vector<std::string>
   return out;
 }
 
-// With `old`, the typed devices replace only that witness.
+// With `old`, the typed devices replace only that witness. A replacement never formats a diverged witness.
 int change_witnesses(Context& c, const std::vector<std::string>& typed, const std::string& old, bool replaces,
-                     bool force = false) {
+                     bool force) {
   if (std::ranges::any_of(typed, [](const auto& word) { return word.starts_with(witness::Token::prefix); }))
     return report(c, {ErrorCode::invalid_argument, 0, "Cannot change the witnesses: a token is not a device",
                       "Get the name of the device with: holdfast witness join TOKEN"});
@@ -118,7 +119,7 @@ int change_witnesses(Context& c, const std::vector<std::string>& typed, const st
   for (const auto& device : typed) devices.push_back(witness_name(device, present));
 
   for (const auto& witness : status->quorum().witnesses())
-    if (witness.diverged() && is_in(witness.device(), devices) && !force)
+    if (witness.diverged() && is_in(witness.device(), devices) && (replaces || !force))
       return report(
           c, {ErrorCode::conflict, 0,
               fmt::format("Cannot format witness {}: the witness has updates that the cluster lacks",
@@ -136,6 +137,8 @@ int change_witnesses(Context& c, const std::vector<std::string>& typed, const st
   list.mutable_list()->Assign(devices.begin(), devices.end());
   if (const auto valid = client->what_if(trial, service_timeout); !valid)
     return report_service(c, valid.error());
+
+  if (const Status safe = accept_new_disks(c, {command}, force); !safe) return report(c, safe.error());
 
   const SetPreview preview = preview_set(*status, devices);
   if (!c.json) c.out << preview.text << std::flush;
@@ -168,11 +171,12 @@ int quorum_replace(Context& c, const ChangeOptions& given) {
   const auto typed = read_word(c, o.target);
   if (!typed) return report(c, typed.error(), exit_usage);
   if (!o.object.empty() || is_file_witness(*typed) || typed->starts_with(witness::Token::prefix))
-    return change_witnesses(c, {*typed}, o.object, true);
+    return change_witnesses(c, {*typed}, o.object, true, o.force);
   const std::string device = witness_name(*typed, {});
   api::Command command;
   command.set_verb(api::Command::QUORUM_REPLACE);
   command.set_target(device);
+  if (const Status safe = accept_new_disks(c, {command}, o.force); !safe) return report(c, safe.error());
   // run_command() reports a holdfastd that does not answer.
   if (auto client = connect(c))
     if (const auto status = client->overview(service_timeout))

@@ -5,6 +5,7 @@
 
 #include "base/text/counted.h"
 #include "check/cluster/disk_argument.h"
+#include "check/cluster/new_disks.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
 #include "holdfast/named.h"
@@ -50,6 +51,7 @@ Result<api::Response> validate_and_submit(Context& c, client::Client& client, co
       print_warning(c,
                     fmt::format("The undo would restart resource '{}' and its dependents", command.object()));
   warn_of_absent_disks(c, {changes.commands().begin(), changes.commands().end()});
+  warn_of_unsafe_disks(c, {changes.commands().begin(), changes.commands().end()});
   if (!valid->message().empty() && (dry_run || c.json || !c.yes))
     c.err << "holdfast: " << in_one_line(valid->message()) << "\n";
   if (!dry_run)

@@ -4,6 +4,7 @@
 #include "base/text/env_file.h"
 #include "base/text/saved_text.h"
 #include "check/cluster/disk_argument.h"
+#include "check/cluster/new_disks.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
 #include "model/database/tree.h"
@@ -204,6 +205,9 @@ int run(Context& context, api::Command command, const ChangeOptions& o, bool wai
             std::array{C::GROUP_SET, C::GROUP_ONLINE, C::GROUP_OFFLINE, C::GROUP_MOVE, C::GROUP_RESTART,
                        C::RESOURCE_OFFLINE, C::RESOURCE_RESTART, C::NODE_PAUSE, C::NODE_STOP}))
     if (const int no = confirm_stopped_groups(context, command)) return no;
+  if (command.verb() == C::RESOURCE_CREATE || command.verb() == C::RESOURCE_SET)
+    if (const Status safe = accept_new_disks(context, {command}, o.force); !safe)
+      return report(context, safe.error());
   if (command.verb() == C::RESOURCE_SET)
     if (const auto ended = preview_settings(context, command, o.dry_run)) return *ended;
   const int exit_code = run_command(context, command, waits, done, where);

@@ -5,6 +5,7 @@
 #include "base/io/read_file.h"
 #include "base/text/shell_word.h"
 #include "check/cluster/disk_argument.h"
+#include "check/cluster/new_disks.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
 #include "frontends/cli/prepare/steps.h"
@@ -72,8 +73,11 @@ int group_from_template(Context& c, const ChangeOptions& o) {
   warn_of_unknown_choices(c, *from, o);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  const auto plan = [&](const core::Tree& present, core::Effects*) {
-    return plan_additions(present, *fresh);
+  const auto plan = [&](const core::Tree& present, core::Effects*) -> Result<api::Apply> {
+    HOLDFAST_TRY(auto changes, plan_additions(present, *fresh));
+    if (!o.force)
+      RETURN_IF_ERROR(refuse_unsafe_disks(c, {changes.commands().begin(), changes.commands().end()}));
+    return changes;
   };
   const int exit_code = confirm_and_apply(c, *client, plan, false, "created group '" + o.object + "'");
   const bool has_disk = std::ranges::any_of(fresh->resources, [](const auto& entry) {

@@ -173,9 +173,10 @@ class ClusterPlanner {
   void create() {
     cluster_.witnesses = {quorum_.empty() ? core::witness_on(leader_->name) : quorum_};
     start_node(*leader_, "create the cluster",
-               fmt::format("holdfast cluster create --name {} --node {}{} \\\n  --quorum {}",
+               fmt::format("holdfast cluster create --name {} --node {}{} \\\n  --quorum {}{}",
                            shell_word(options_.name.empty() ? "holdfast" : options_.name), leader_->name,
-                           address_options(*leader_), shell_word(cluster_.witnesses.front())),
+                           address_options(*leader_), shell_word(cluster_.witnesses.front()),
+                           options_.force ? " --force" : ""),
                Step::plain);
   }
 

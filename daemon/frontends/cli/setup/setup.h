@@ -21,7 +21,7 @@ struct Options {
   std::vector<std::string> data_disks;
   std::vector<std::string> properties;  // Name=Value
   std::vector<std::string> ssh;
-  bool no_watchdog = false, no_fencing_test = false, keep_witnesses = false, dry_run = false;
+  bool no_watchdog = false, no_fencing_test = false, keep_witnesses = false, force = false, dry_run = false;
 };
 
 int run_setup(ops::Context& context, const Options& options);

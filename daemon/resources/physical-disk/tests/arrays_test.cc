@@ -79,6 +79,47 @@ TEST_F(ArraysTest, WithNeitherResetNorAbortNoDiskIsTaken) {
   EXPECT_FAILS(ErrorCode::unsupported, take(2, 2));
 }
 
+TEST_F(ArraysTest, PreemptAndAbortReplacesASwallowedReset) {
+  how_.reset_route = scsi::ResetRoute::swallowed;
+  ASSERT_OK(take(1, 1));
+  how_.executed.clear();
+  ASSERT_OK(take(1, 1));
+  EXPECT_EQ(executed(ReserveOut::preempt_and_abort), 1) << "it must abort the writes of its own key";
+  EXPECT_EQ(taken_.warning, "");
+  target_->restart();
+  ASSERT_OK(take(2, 2));
+  EXPECT_NE(taken_.warning.find("had lost its reservation"), std::string::npos);
+}
+
+TEST_F(ArraysTest, ASwallowedResetWithoutAbortFailsTheCheckButNoStart) {
+  how_.reset_route = scsi::ResetRoute::swallowed;
+  how_.has_abort = false;
+  const auto lun = make_altered_lun(scsi::attach(url(), 3), how_);
+  ASSERT_OK(lun->open(soon));
+  EXPECT_FAILS(ErrorCode::unsupported, check_reset_arrives(*lun, caps_, soon));
+  ASSERT_OK(take(1, 1));
+  ASSERT_OK(take(2, 2));
+  EXPECT_FALSE(taken_.may_abort);
+}
+
+TEST_F(ArraysTest, ALinuxTargetMustConfirmAResetThroughAnUnknownAdapter) {
+  how_.reset_route = scsi::ResetRoute::unknown;
+  const auto lun = make_altered_lun(scsi::attach(url(), 1), how_);
+  ASSERT_OK(lun->open(soon));
+  EXPECT_OK(check_reset_arrives(*lun, caps_, soon));
+  scsi::Capabilities linux_target = caps_;
+  linux_target.vendor = "LIO-ORG";
+  const auto check_with = [&](uint16_t attention, int after_commands) {
+    how_.before = [=](const Command&) mutable {
+      return after_commands-- == 0 ? std::optional(Completion{2, 0x6, attention}) : std::nullopt;
+    };
+    return check_reset_arrives(*lun, linux_target, soon);
+  };
+  EXPECT_FAILS(ErrorCode::unsupported, check_with(0x2900, 0));
+  EXPECT_OK(check_with(0x2903, 0));
+  EXPECT_OK(check_with(0x2903, 2));  // Another program has consumed the first two confirmations.
+}
+
 TEST_F(ArraysTest, AConflictToTestUnitReadyMeansReady) {
   how_.before = [](const Command& command) {
     return command.cdb[0] == 0 ? std::optional(Completion{0x18}) : std::nullopt;
