@@ -2,7 +2,7 @@
 install(TARGETS holdfastd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS holdfast RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 set(helpers holdfast-monitor holdfast-alert)
-set(units holdfastd.service holdfast-witness.service holdfast-alert.service holdfast-drill.service holdfast-drill.timer holdfast-backup.service holdfast-backup.timer)
+set(units holdfastd.service holdfast-watchdog.service holdfast-witness.service holdfast-alert.service holdfast-drill.service holdfast-drill.timer holdfast-backup.service holdfast-backup.timer)
 if(HOLDFAST_DBUS)
   list(APPEND helpers holdfast-dbus)
   list(APPEND units holdfast-dbus.service)

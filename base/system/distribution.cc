@@ -4,6 +4,7 @@
 
 #include "base/io/read_file.h"
 #include "base/strings.h"
+#include "build_config.h"
 
 namespace holdfast {
 namespace {
@@ -79,6 +80,12 @@ std::string distribution_value(std::string_view key) {
 
 std::string install_command(std::string_view needs) {
   return Distribution::local().install_command(needs);
+}
+
+std::string build_module_command(std::string_view kernel) {
+  const std::string command = install_command("module-tools headers-of-kernel") +
+                              " && dkms install holdfast/" HOLDFAST_RELEASE " -k {kernel}";
+  return fmt::format(fmt::runtime(command), fmt::arg("kernel", kernel));
 }
 
 }  // namespace holdfast

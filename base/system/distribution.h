@@ -25,5 +25,7 @@ class Distribution {
 // Shorthands for the local distribution.
 std::string distribution_value(std::string_view key);
 std::string install_command(std::string_view needs);
+// Returns the command that builds the kernel module for a kernel release. `kernel` must be a shell word.
+std::string build_module_command(std::string_view kernel);
 
 }  // namespace holdfast

@@ -64,6 +64,8 @@ struct NodeConfig {
 
   std::string socket_path() const { return runtime_dir + "/holdfast.sock"; }
   std::string replica_path() const { return state_dir + "/replica.db"; }
+  // An empty file, which exists once holdfastd has used the kernel module.
+  std::string module_record_path() const { return state_dir + "/uses-kernel-module"; }
   // In memory: a node whose disk is full takes groups all the same.
   std::string monitor_dir() const { return runtime_dir + "/monitor"; }
 };

@@ -1,6 +1,7 @@
 #include "service/node.h"
 #include <unistd.h>
 #include <filesystem>
+#include "base/io/file_io.h"
 #include "base/io/read_file.h"
 #include "base/time/clock.h"
 #include "service/host/own_heap.h"
@@ -41,11 +42,21 @@ const char* name_of_event(const core::Event& event) {
   return names[event.index()];
 }
 
-core::Protection find_protection(const gates::Grant* grant, const std::string& watchdog) {
+// Lets a later holdfastd notice that the module is gone, for example after a kernel update.
+void record_module_use(const NodeConfig& config) {
+  if (access(config.module_record_path().c_str(), F_OK) == 0) return;
+  if (const Status stored = replace_file(config.module_record_path(), "", 0600); !stored)
+    log(Priority::warning, stored.error().text());
+}
+
+core::Protection find_protection(const gates::Grant* grant, const NodeConfig& config) {
   namespace code = core::protection;
   core::Protection codes{code::reservations};
   if (grant != nullptr) codes.insert(code::write_gate);
   if (grant != nullptr && grant->module_is_outdated()) codes.insert(code::module_outdated);
+  if (grant == nullptr && access(config.module_record_path().c_str(), F_OK) == 0)
+    codes.insert(code::module_lost);
+  const std::string& watchdog = config.watchdog.device;
   if (watchdog.empty()) return codes;
   codes.insert(access(watchdog.c_str(), F_OK) == 0 ? code::watchdog : code::watchdog_missing);
   const std::string name =
@@ -75,8 +86,9 @@ std::shared_ptr<gates::Grant> open_grant(std::vector<AdoptableMonitor>& adopted)
 
 NodeRuntime::Options runtime_options(const NodeConfig& config, const gates::Grant* grant) {
   NodeRuntime::Options options{.incarnation = {pki::random_u64() | 1},
-                               .protection = find_protection(grant, config.watchdog.device)};
+                               .protection = find_protection(grant, config)};
   if (grant != nullptr) {
+    record_module_use(config);
     options.gate_descriptor = grant->descriptor();
     options.gate_token = grant->token();
   }

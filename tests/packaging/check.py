@@ -29,7 +29,7 @@ for name, value in {"Type": "notify", "KillMode": "process", "Delegate": "yes", 
         problems.append(f"holdfastd.service: {name}={options.get(name)}, expected {value}")
 if shutil.which("systemd-analyze"):
     for name in ("holdfastd.service", "holdfast-dbus.service", "holdfast-metrics.service", "holdfast-alert.service", "holdfast-drill.service",
-                 "holdfast-drill.timer", "holdfast-backup.service", "holdfast-backup.timer", "holdfast-witness.service"):
+                 "holdfast-drill.timer", "holdfast-backup.service", "holdfast-backup.timer", "holdfast-witness.service", "holdfast-watchdog.service"):
         for line in run("systemd-analyze", "verify", "--man=no", str(folder / name)).stderr.splitlines():
             # The program is not installed where this runs.
             if name in line and "not executable" not in line:

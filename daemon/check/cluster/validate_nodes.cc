@@ -75,7 +75,10 @@ void recommend_witnesses(const api::Status& status, CheckReport* report) {
 }
 
 void validate_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
-  if (others.has_disks || others.gate) validate_module(node.name, has_gate(node), others.gate, report);
+  if (others.has_disks || others.gate || protection_of(node).contains(core::protection::module_lost))
+    validate_module(node.name, has_gate(node), others.gate, report);
+  for (const auto& note : node.node_preflight.notes())
+    if (note.resource().empty()) report->warn(node.name, "protection", in_one_line(note.why()));
   if (protection_of(node).contains(core::protection::module_outdated))
     report->add(node.name, "protection",
                 "The loaded kernel module is older than 0.3.0 and lacks safety fixes",

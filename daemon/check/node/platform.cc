@@ -3,6 +3,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include <cstring>
 #include <map>
 #include <sstream>
 
@@ -24,10 +25,37 @@ std::string kernel_setting(const std::string& path) {
   return trim(read_file(path).value_or(""));
 }
 
-bool module_is_installed(const std::string& root) {
+std::string running_kernel() {
   utsname system{};
   uname(&system);
-  const auto modules = read_lines(fmt::format("{}/lib/modules/{}/modules.dep", root, &system.release[0]));
+  return &system.release[0];
+}
+
+// The numbers decide before the suffix does, so that 5.14.0-70.el9 is older than 5.14.0-70.2.1.el9.
+bool is_older_kernel(const std::string& left, const std::string& right) {
+  const auto numbers = [](const std::string& name) {
+    return name.substr(0, name.find_first_not_of("0123456789.-"));
+  };
+  const int order = strverscmp(numbers(left).c_str(), numbers(right).c_str());
+  return (order != 0 ? order : strverscmp(left.c_str(), right.c_str())) < 0;
+}
+
+// Returns an empty string if no kernel is installed, as in a container.
+std::string newest_kernel(const std::string& root) {
+  std::string newest;
+  // Headers and removed kernels also have a directory, but only an installed kernel has this file.
+  for (const auto& path : entries_of(root + "/lib/modules"))
+    if (access((path / "modules.builtin").c_str(), F_OK) == 0 && is_older_kernel(newest, path.filename()))
+      newest = path.filename();
+  return newest;
+}
+
+bool module_is_loaded(const std::string& root) {
+  return access((root + "/sys/module/holdfast").c_str(), F_OK) == 0;
+}
+
+bool module_is_installed(const std::string& root, const std::string& kernel) {
+  const auto modules = read_lines(fmt::format("{}/lib/modules/{}/modules.dep", root, kernel));
   return std::ranges::any_of(modules, [](const std::string& line) {
     return base_name(line.substr(0, line.find(':'))).starts_with("holdfast.ko");
   });
@@ -69,7 +97,7 @@ Status check_modprobe_files(const std::string& root) {
 }  // namespace
 
 Status check_module_policy(const std::string& root) {
-  if (access((root + "/sys/module/holdfast").c_str(), F_OK) == 0 || !module_is_installed(root)) return {};
+  if (module_is_loaded(root) || !module_is_installed(root, running_kernel())) return {};
   if (kernel_setting(root + "/proc/sys/kernel/modules_disabled") == "1")
     return fail(module_refusal(
         "kernel.modules_disabled is 1",
@@ -83,6 +111,15 @@ Status check_module_policy(const std::string& root) {
         fmt::format("If 'modprobe holdfast' fails, run 'mokutil --import {}', reboot, and enroll the key",
                     distribution_value("dkms-certificate"))));
   return {};
+}
+
+std::string next_kernel_warning(const std::string& root) {
+  const std::string kernel = newest_kernel(root);
+  if (!module_is_loaded(root) || kernel.empty() || module_is_installed(root, kernel)) return {};
+  return fmt::format(
+      "The kernel module is not built for Linux {}, the newest installed kernel. Before you reboot, run on "
+      "that node: {}",
+      kernel, build_module_command(shell_word(kernel)));
 }
 
 Status check_selinux_label(const std::string& root, const std::string& mount_point) {
@@ -104,6 +141,8 @@ Status check_selinux_label(const std::string& root, const std::string& mount_poi
 std::vector<core::ReadinessProblem> platform_problems(const core::Tree& tree, NodeId self) {
   std::vector<core::ReadinessProblem> problems;
   if (const Status loads = check_module_policy(""); !loads) problems.push_back({"", loads.error().text()});
+  if (const std::string warning = next_kernel_warning(""); !warning.empty())
+    problems.push_back({std::string(1, core::note_line_mark), warning});
   for (const auto& name : tree.children("resources")) {
     if (tree.get(core::resource_path(name), core::resource::Type) != core::filesystem::type_name ||
         core::resource_state(tree, name, NodeSet::of(self)) != core::ResourceState::online)

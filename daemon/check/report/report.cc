@@ -52,10 +52,9 @@ namespace {
 constexpr const char* clock_hint = "Install chrony, or run on that node: timedatectl set-ntp true";
 
 std::string module_hint() {
-  return fmt::format(
-      "See " HOLDFAST_DOC_DIR
-      "/guides/kernel-module.md, or run on that node: {} && dkms install holdfast/" HOLDFAST_RELEASE,
-      install_command("module-tools kernel-headers"));
+  return "See " HOLDFAST_DOC_DIR
+         "/guides/kernel-module.md, or run on that node before you restart holdfastd: " +
+         build_module_command("$(uname -r)");
 }
 
 }  // namespace

@@ -420,18 +420,23 @@ void warn_of_lost_ca_key(const Tree& tree, api::Status* status) {
 
 // A node without the module does not block its writes during a regroup.
 void warn_of_missing_gates(api::Status* status) {
+  const bool has_one = std::ranges::any_of(
+      status->nodes(), [](const auto& node) { return protection_of(node).contains(protection::write_gate); });
   std::vector<std::string> without;
-  bool has_one = false;
   for (const auto& node : status->nodes()) {
-    const bool has = protection_of(node).contains(protection::write_gate);
-    has_one = has_one || has;
-    if (!node.protection().empty() && !has) without.push_back(node.name());
+    const Protection codes = protection_of(node);
+    if (!codes.empty() && !codes.contains(protection::write_gate) &&
+        (has_one || codes.contains(protection::module_lost)))
+      without.push_back(node.name());
   }
-  if (has_one && !without.empty())
-    warn(
-        status, warning::kernel_module_missing, {},
-        fmt::format("the kernel module is missing on {}, although other nodes have it", quoted_list(without)),
-        "See " HOLDFAST_DOC_DIR "/guides/kernel-module.md");
+  if (without.empty()) return;
+  warn(
+      status, warning::kernel_module_missing, {},
+      fmt::format("the kernel module is missing on {}, although {}. Without the module, an isolated node can "
+                  "write until the next owner reserves its disks. Mirrors have no guarantee, and a "
+                  "failover after a kernel panic is slower",
+                  quoted_list(without), has_one ? "other nodes have it" : "holdfastd used it before"),
+      "Run 'holdfast cluster check', and see " HOLDFAST_DOC_DIR "/guides/kernel-module.md");
 }
 
 // On an isolated node, only its own `stop` action can stop an agent or script. If that fails, only a reset

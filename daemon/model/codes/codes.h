@@ -96,6 +96,7 @@ namespace protection {
 inline constexpr const char* reservations = "reservations";
 inline constexpr const char* write_gate = "write-gate";
 inline constexpr const char* module_outdated = "module-outdated";
+inline constexpr const char* module_lost = "module-lost";  // an earlier holdfastd had the write gate
 inline constexpr const char* watchdog = "watchdog";
 inline constexpr const char* watchdog_missing = "watchdog-missing";
 inline constexpr const char* watchdog_stays_armed = "watchdog-stays-armed";

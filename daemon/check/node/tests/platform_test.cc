@@ -34,6 +34,11 @@ class Platform : public ::testing::Test {
     const Status status = check_module_policy(root_);
     return status ? "" : status.error().text();
   }
+  void install_kernel(const std::string& name, bool with_module) {
+    put("/lib/modules/" + name + "/modules.builtin", "");
+    put("/lib/modules/" + name + "/modules.dep", with_module ? "updates/dkms/holdfast.ko:\n" : "");
+  }
+  std::string kernel_warning() { return next_kernel_warning(root_); }
   std::string label_problem() {
     const Status status = check_selinux_label(root_, root_);
     return status ? "" : status.error().text();
@@ -75,6 +80,28 @@ TEST_F(Platform, ReportsKernelsThatRefuseModules) {
   EXPECT_THAT(module_problem(), HasSubstr("mokutil --import /var/lib/"));
   put("/proc/sys/kernel/modules_disabled", "1\n");
   EXPECT_THAT(module_problem(), HasSubstr("modules_disabled"));
+}
+
+TEST_F(Platform, WarnsIfTheNewestKernelLacksTheLoadedModule) {
+  install_kernel("6.1.0-9-amd64", true);
+  install_kernel("6.1.0-10-amd64", false);
+  EXPECT_EQ(kernel_warning(), "") << "the node does not use the module";
+  put("/sys/module/holdfast/refcnt", "1\n");
+  EXPECT_THAT(kernel_warning(), HasSubstr("not built for Linux 6.1.0-10-amd64"));
+  EXPECT_THAT(kernel_warning(), testing::EndsWith(" -k 6.1.0-10-amd64"));
+  install_kernel("6.12.9+deb12-amd64", true);
+  EXPECT_EQ(kernel_warning(), "");
+  install_kernel("6.12.10+deb12-amd64", false);
+  EXPECT_THAT(kernel_warning(), HasSubstr("not built for Linux 6.12.10+deb12-amd64"));
+}
+
+TEST_F(Platform, IgnoresKernelsThatDoNotBootByDefault) {
+  put("/sys/module/holdfast/refcnt", "1\n");
+  EXPECT_EQ(kernel_warning(), "") << "no kernel is installed";
+  install_kernel("5.14.0-70.el9.x86_64", false);
+  install_kernel("5.14.0-70.2.1.el9_0.x86_64", true);
+  put("/lib/modules/6.0.0-removed/modules.dep", "");
+  EXPECT_EQ(kernel_warning(), "");
 }
 
 TEST_F(Platform, ReportsAMissingLabelOnlyUnderEnforcingSelinux) {

@@ -274,6 +274,26 @@ TEST(Status, WarnsOfANodeThatLacksTheKernelModule) {
               ElementsAre(testing::HasSubstr("the kernel module is missing on 'n2'")));
 }
 
+TEST(Status, WarnsIfEveryNodeHasLostTheKernelModule) {
+  Tree tree = cluster();
+  const auto publish = [&](const char* key, const std::vector<std::string>& codes, uint64_t sequence) {
+    tree.apply(Edit()
+                   .set(key, "Protection", "reservations and leases, forced close through ptrace")
+                   .set(key, "ProtectionCodes", codes)
+                   .done(),
+               Sequence{sequence});
+  };
+  publish("nodes/1", {"reservations"}, 3);
+  publish("nodes/2", {"reservations"}, 4);
+  EXPECT_EQ(status_of(tree, NodeSet(3)).warnings_size(), 0) << "no node has ever used the module";
+  publish("nodes/1", {"module-lost", "reservations"}, 5);
+  publish("nodes/2", {"module-lost", "reservations"}, 6);
+  EXPECT_THAT(status_of(tree, NodeSet(3)).warnings(),
+              ElementsAre(testing::AllOf(testing::HasSubstr("the kernel module is missing on 'n1'"),
+                                         testing::HasSubstr("'n2', although holdfastd used it before"),
+                                         testing::HasSubstr("an isolated node can write"))));
+}
+
 TEST(Status, WarnsOfWhatNothingEnds) {
   Tree tree = cluster();
   tree.apply(Edit()

@@ -147,6 +147,7 @@ void remove_state(const NodeConfig& c, std::vector<std::string>* removed, std::v
        {"replica.db", "replica.db-wal", "replica.db-shm", "replica.db-journal", "replica.db.damaged",
         "replica.db.damaged-wal", "peers.toml", "peers.toml.holdfast-new"})
     remove(c.state_dir + "/" + name, remove_file);
+  remove(c.module_record_path(), remove_file);
   remove(names::hosts_list_path(c.state_dir), remove_file);
   remove(file_records_dir(c.state_dir), remove_tree);
   remove(nvme::records_dir(c.state_dir), remove_tree);

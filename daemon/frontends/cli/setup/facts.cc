@@ -33,8 +33,9 @@ fi
 grep '^device = "/dev/disk/' "$config.pending"; fact pending
 modprobe -n holdfast; fact module
 test -c /dev/watchdog; fact watchdog_exists
-test -d /sys/module/softdog; fact softdog
-test -s "$softdog_file"; fact softdog_at_boot
+cut -d' ' -f1 /proc/modules | tac | xargs -r modinfo -n | grep -E '/watchdog/|/ipmi_watchdog' |
+  sed 's,.*/,,; s,\.ko.*,,' | grep -vx watchdog; fact watchdog_drivers
+test -s "$driver_file"; fact driver_at_boot
 grep -x active /sys/class/watchdog/watchdog0/state ||
   find /proc/[0-9]*/fd -lname /dev/watchdog -o -lname /dev/watchdog0 | grep . ||
   systemctl show -P RuntimeWatchdogUSec | grep -vx 0 ||
@@ -182,8 +183,8 @@ void parse_system(Facts& facts, Host* host) {
   host->module_installed = facts["module"].ok();
   host->watchdog_exists = facts["watchdog_exists"].ok();
   host->watchdog_busy = facts["watchdog_busy"].ok();
-  host->softdog_loaded = facts["softdog"].ok();
-  host->softdog_at_boot = facts["softdog_at_boot"].ok();
+  if (facts["watchdog_drivers"].ok()) host->watchdog_drivers = split(facts["watchdog_drivers"].text, '\n');
+  host->watchdog_driver_at_boot = facts["driver_at_boot"].ok();
   host->multipath_active = facts["multipath_active"].ok();
   host->multipath_strict = facts["multipath_strict"].ok();
   if (!facts["firewall"].text.empty()) host->other_firewalls = split(facts["firewall"].text, '\n');
@@ -202,8 +203,8 @@ std::string portal_text(const std::string& address, uint16_t port) {
 
 std::string facts_script(const std::vector<std::string>& portals) {
   std::string script = R"sh(exec 2>/dev/null; fact() { printf '\n== %s %s\n' "$1" $?; }; fact start; )sh";
-  script += fmt::format("config={} setup_key={} fencing_key={} softdog_file={}\n", default_config_path,
-                        setup_key, core::test_result::fencing_key, softdog_file);
+  script += fmt::format("config={} setup_key={} fencing_key={} driver_file={}\n", default_config_path,
+                        setup_key, core::test_result::fencing_key, watchdog_driver_file);
   // Unlike "discovery", the mode "discoverydb" keeps an existing discovery record.
   for (const auto& portal : portals)
     script += fmt::format(

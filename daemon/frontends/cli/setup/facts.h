@@ -13,7 +13,8 @@ namespace holdfast::setup {
 
 // Its value Witnesses is "pending" from the addition of a node until setup has adapted the witnesses.
 inline constexpr const char* setup_key = "checks/setup";
-inline constexpr const char* softdog_file = "/etc/modules-load.d/holdfast-watchdog.conf";
+// holdfast-watchdog.service loads the drivers that this file names.
+inline constexpr const char* watchdog_driver_file = "/etc/modules-load.d/holdfast-watchdog.conf";
 
 struct IscsiPath {
   std::string target;
@@ -59,7 +60,9 @@ struct Host : ops::CheckedHost {
   std::set<std::string> protection;             // The codes of the running holdfastd.
   bool service_enabled = false, service_active = false, has_ca_key = false;
   bool module_installed = false;
-  bool watchdog_exists = false, watchdog_busy = false, softdog_loaded = false, softdog_at_boot = false;
+  bool watchdog_exists = false, watchdog_busy = false, watchdog_driver_at_boot = false;
+  // The loaded modules, oldest first. Some drivers do not show in sysfs which device is theirs.
+  std::vector<std::string> watchdog_drivers;
   bool multipath_active = false, multipath_strict = false;
   std::map<std::string, std::string> closed_zones;  // Maps interfaces to firewalld zones without the service.
   std::vector<std::string> other_firewalls;         // "ufw", "nft" or "iptables", if it has no rule for us.

@@ -1,4 +1,5 @@
 #include "base/system/distribution.h"
+#include "base/text/shell_word.h"
 #include "frontends/cli/setup/networks.h"
 #include "frontends/cli/setup/storage.h"
 
@@ -67,10 +68,18 @@ void plan_modules(const Host& host, const Options& options, bool has_disks, Plan
                     "{}/package-hook build-module",
                     host.name, install_command("module-tools kernel-headers"), HOLDFAST_HELPER_DIR));
   if (options.no_watchdog || !host.watchdog.empty() || host.watchdog_busy) return;
-  if (!host.watchdog_exists || (host.softdog_loaded && !host.softdog_at_boot))
+  if (!host.watchdog_exists) {
     plan->steps.push_back({host.name, "load the software watchdog",
-                           fmt::format("modprobe softdog && echo softdog >{}", softdog_file), Step::plain,
+                           fmt::format("modprobe softdog && echo softdog >{}", watchdog_driver_file),
+                           Step::plain, /*is_optional=*/true});
+  } else if (!host.watchdog_drivers.empty() && !host.watchdog_driver_at_boot) {
+    // The driver may have been loaded by hand.
+    std::string names;
+    for (const auto& driver : host.watchdog_drivers) append_item(names, " ", shell_word(driver));
+    plan->steps.push_back({host.name, "load the watchdog driver at boot",
+                           fmt::format(R"(printf '%s\n' {} >{})", names, watchdog_driver_file), Step::plain,
                            /*is_optional=*/true});
+  }
 }
 
 }  // namespace

@@ -71,6 +71,15 @@ Nodes sound() {
   return out;
 }
 
+TEST(NextKernel, WithoutTheModuleIsAWarning) {
+  Nodes nodes = sound();
+  nodes[1].node_preflight.add_notes()->set_why("The kernel module is not built for Linux 7.0");
+  const CheckReport report = validate_nodes(nodes);
+  EXPECT_EQ(report.verdict("n1", "protection"), "ok");
+  EXPECT_EQ(report.verdict("n2", "protection"), "warning");
+  EXPECT_TRUE(report.findings.empty());
+}
+
 TEST(ClusterWithoutDisks, NeedsNoKernelModule) {
   Nodes nodes = sound();
   for (CheckedNode& node : nodes) node.status.mutable_nodes(0)->set_protection("watchdog");

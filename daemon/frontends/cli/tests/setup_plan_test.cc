@@ -227,6 +227,15 @@ TEST_F(SetupPlan, ChangesWitnessesOnlyWhileItAddsNodes) {
                               HasSubstr("only witness")));
 }
 
+TEST_F(SetupPlan, LoadsTheWatchdogDriverAtBoot) {
+  hosts[0].watchdog_drivers = {"i6300esb"};
+  hosts[1].watchdog_exists = false;
+  EXPECT_THAT(first(), AllOf(HasSubstr("' i6300esb >/etc/modules-load.d/holdfast-watchdog.conf"),
+                             HasSubstr("n2# modprobe softdog && echo softdog >/etc/modules-load.d/")));
+  hosts[0].watchdog_driver_at_boot = true;
+  EXPECT_THAT(first(), testing::Not(HasSubstr("i6300esb")));
+}
+
 TEST_F(SetupPlan, LeavesABusyWatchdogAlone) {
   hosts[1].watchdog_busy = true;
   EXPECT_THAT(second(), AllOf(HasSubstr("device = \"\""), HasSubstr("note: No watchdog resets n2")));
