@@ -71,6 +71,12 @@ Result<std::shared_ptr<LunWorker>> worker_for(const std::vector<std::string>& pa
   return std::make_shared<LunWorker>(std::move(attachments));
 }
 
+// The working paths, or else one path whose error explains the failure.
+std::vector<std::string> paths_to_open(const Device& device) {
+  return {device.paths.begin(),
+          device.paths.begin() + static_cast<long>(std::max<size_t>(1, device.working))};
+}
+
 // In a session of its own: a login with the number of another one would end that.
 Status answers(const Device& device, const std::string& initiator) {
   constexpr int64_t own_session = 904;
@@ -145,9 +151,9 @@ class PhysicalDisk : public sdk::Instance {
         wait_for_earlier_writes(std::string(device.identity), drain, [this] { return !host_.cancelled(); }));
     initiator_ = initiator_of(context);
     HOLDFAST_TRY(isid_qualifier_, context.number("IsidQualifier", 1, 0, 65535));
-    const std::vector<std::string> working(
-        device.paths.begin(), device.paths.begin() + static_cast<long>(std::max<size_t>(1, device.working)));
+    const std::vector<std::string> working = paths_to_open(device);
     HOLDFAST_TRY(auto worker, make_worker(working));
+    worker_paths_ = working;
     {
       std::lock_guard lock(mutex_);
       device_ = device;
@@ -272,15 +278,15 @@ class PhysicalDisk : public sdk::Instance {
   Status is_alive() override {
     auto [worker, device, own, gate] = current();
     if (!worker) return fail(ErrorCode::not_found, "The disk is not reserved.");
-    const auto checked = worker->run(
-        [own = own, type = type_, limit = command_limit_](Luns& luns) {
-          Status answer;
-          for (const auto& lun : luns)  // one path that works is enough
-            if ((answer = verify(*lun, own, type, limit)) || answer.error().code == ErrorCode::conflict)
-              break;
-          return answer;
-        },
-        command_limit_ * static_cast<int64_t>(joined_.size() + 1));
+    const auto verify_any_path = [own = own, type = type_, limit = command_limit_](Luns& luns) {
+      Status answer;
+      for (const auto& lun : luns)  // one path that works is enough
+        if ((answer = verify(*lun, own, type, limit)) || answer.error().code == ErrorCode::conflict) break;
+      return answer;
+    };
+    Status checked = follow_paths(device, &worker);
+    if (checked)
+      checked = worker->run(verify_any_path, command_limit_ * static_cast<int64_t>(worker_paths_.size() + 1));
     if (checked) {
       join_paths(device, own);
       if (auto grown = grow(*worker, device, gate); !grown) host_.warn(grown.error().text());
@@ -477,14 +483,38 @@ class PhysicalDisk : public sdk::Instance {
     return worker_for(paths, initiator_, isid_qualifier_);
   }
 
+  // Replaces `worker` if the working paths have changed. A multipath map outlives its paths: they can return
+  // under other names, and another LUN can get an old name. A disk without a map depends on its first paths.
+  Status follow_paths(const Device& device, std::shared_ptr<LunWorker>* worker) {
+    if (device.multipath.empty()) return {};
+    const auto now = find_paths(device.identity);
+    // The monitor would take not_found as final, and not wait for SharedOutageTolerance.
+    if (!now)
+      return fail(ErrorCode::unreachable, "The kernel has removed all paths to the disk", 0,
+                  "Check the paths with: multipath -ll");
+    std::vector<std::string> paths = paths_to_open(*now);
+    // An unshared path shows no reservation, so ask the registered paths first.
+    std::ranges::stable_partition(paths, [this](const std::string& path) { return joined_.contains(path); });
+    if (paths == worker_paths_) return {};
+    HOLDFAST_TRY(*worker, make_worker(paths));
+    worker_paths_ = std::move(paths);
+    std::lock_guard lock(mutex_);
+    if (worker_) worker_ = *worker;  // null after a concurrent terminate
+    device_.paths = now->paths;
+    device_.working = now->working;
+    return {};
+  }
+
   // A path that is not registered may not write. One that appears is registered by the service (disk_guard.h)
   // before anybody uses it; this is for one that came back as what it was, and for what the service could not
   // do then.
   void join_paths(const Device& device, ReservationKey own) {
     if (!device.kernel()) return;
-    const auto now = find_paths(device.identity);
+    auto now = find_paths(device.identity);
     if (!now) return;
     publish_warning(*now);
+    // The map is found through its paths, and the only path left may be outside of it.
+    if (now->multipath.empty()) now->multipath = device.multipath;
     const std::set<std::string> working(now->paths.begin(),
                                         now->paths.begin() + static_cast<long>(now->working));
     std::erase_if(joined_, [&](const auto& path) { return !working.contains(path); });
@@ -575,7 +605,8 @@ class PhysicalDisk : public sdk::Instance {
   int64_t isid_qualifier_ = 1;
   bool served_whole_ = false, mirror_half_ = false, may_abort_ = false;
   scsi::ReservationType type_{};
-  std::set<std::string> joined_;    // paths that are registered
+  std::vector<std::string> worker_paths_;  // in the order of the worker's Luns
+  std::set<std::string> joined_;           // paths that are registered
   std::set<std::string> unshared_;  // paths that have reservations of their own, and are never registered
   bool map_is_behind_ = false;      // multipathd has not done what it was told about one
   std::string resource_, gate_device_, fencing_warning_;
