@@ -60,6 +60,10 @@ void unify_line_ends(std::string* text) {
 }  // namespace
 
 Result<std::string> text_of(std::string bytes, const std::string& file) {
+  if (bytes.starts_with("PK\x03\x04"))
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot read {}: expected text, found a ZIP archive", file), 0,
+                "Extract the text file with: unzip ARCHIVE");
   constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
   const auto zero = [&](size_t i) { return i < bytes.size() && bytes[i] == 0; };
   // Without a byte order mark, UTF-16 is recognized by the ASCII characters at its start.

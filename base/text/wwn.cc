@@ -1,6 +1,8 @@
 #include "base/text/wwn.h"
 
 #include "base/disk_identity.h"
+#include "base/text/pasted.h"
+#include "base/text/saved_text.h"
 
 namespace holdfast::disk {
 namespace {
@@ -49,6 +51,23 @@ std::string parse_wwn(const std::string& text) {
   return has_naa_format ? identity_of_designator('3', digits) : "";
 }
 
+Result<std::string> normalize_disk_name(const std::string& text) {
+  std::string name = trim_pasted(text);
+  if (is_lun_url(name)) return text;
+  const std::string prefix = to_lower_ascii(name.substr(0, 4));
+  if (prefix != "naa." && prefix != "eui.") return name;
+  std::string digits = bare_digits(trim_pasted(name.substr(prefix.size())));
+  std::erase(digits, ' ');
+  const auto refuse = [&](const std::string& cause) {
+    return fail(ErrorCode::invalid_argument, fmt::format("the WWN '{}' {}", excerpt(name), cause));
+  };
+  if (!is_hexadecimal(digits)) return refuse("is not a hexadecimal number");
+  const bool is_eui = prefix == "eui.";
+  if (digits.size() != 16 && digits.size() != 32 && !(is_eui && digits.size() == 24))
+    return refuse(fmt::format("has {} digits instead of {} or 32", digits.size(), is_eui ? "16, 24" : "16"));
+  return prefix + digits;
+}
+
 bool has_all_digits(const std::string& text, const std::string& identity) {
   const std::string digits = bare_digits(text);
   return is_hexadecimal(digits) && digits == digits_of_identity(identity);
@@ -66,7 +85,7 @@ Result<std::string> match_disk(const std::string& text, const std::set<std::stri
   const bool is_suffix = is_wwn_suffix(text);
   if (is_suffix && text.size() < suffix_digits_min)
     return refuse(ErrorCode::invalid_argument, "a suffix of a WWN needs at least six digits");
-  const std::string whole = parse_wwn(text);
+  const std::string whole = parse_wwn(normalize_disk_name(text).value_or(text));
   std::vector<std::string> matches;
   for (const auto& identity : identities)
     if (is_suffix ? digits_of_identity(identity).ends_with(to_lower_ascii(text))

@@ -12,6 +12,9 @@ constexpr size_t suffix_digits_min = 6;
 
 // Returns the identity for a whole WWN as udev, multipath, lsblk or an array prints it, or an empty string.
 std::string parse_wwn(const std::string& text);
+// Trims a typed disk name, and gives a WWN that starts with "naa." or "eui." the spelling of the kernel. Fails
+// if that WWN has other characters or a wrong length. Returns an iSCSI URL unchanged.
+Result<std::string> normalize_disk_name(const std::string& text);
 // True if `text` has all digits of `identity`, without a prefix that names their type.
 bool has_all_digits(const std::string& text, const std::string& identity);
 // True for hexadecimal digits that are not a whole WWN.

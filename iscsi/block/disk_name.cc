@@ -129,7 +129,7 @@ Result<std::string> identify(const std::string& text, const std::string& sys, co
 
 std::string name_for_every_boot(const std::string& text) {
   constexpr std::string_view network_address = "naa.";
-  const auto identity = identify(text);
+  const auto identity = identify(normalize_disk_name(text).value_or(text));
   if (identity)
     for (const auto& name : names_in("/sys/block"))
       if (is_nvme(name) && identity_of("/sys", name) == *identity) return "/dev/disk/by-id/nvme-" + *identity;

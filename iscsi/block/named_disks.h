@@ -2,9 +2,16 @@
 // the service finds it for clients of its own machine, and the client before it asks another node.
 #pragma once
 
+#include "base/text/wwn.h"
 #include "iscsi/block/disk_name.h"
 
 namespace holdfast::disk {
+
+// Like identify(), for a name that a user has just typed. A stored name must not be normalized: it could then
+// match the disk of another resource.
+inline Result<std::string> identify_typed(const std::string& text) {
+  return normalize_disk_name(text).and_then([](const std::string& name) { return identify(name); });
+}
 
 // Calls `visit` with each property that names a disk. `Request` is the one of daemon/proto/api.proto, which
 // this library does not know.
@@ -33,7 +40,7 @@ void visit_named_disks(Request* request, const Visit& visit) {
 template <typename Request>
 void find_named_disks(Request* request) {
   visit_named_disks(request, [](auto* property) {
-    if (auto disk = identify(property->value()))
+    if (auto disk = identify_typed(property->value()))
       property->set_disk(std::move(*disk));
     else
       property->set_no_disk(disk.error().message);

@@ -269,9 +269,13 @@ def test_archives_are_read_in_memory(tmp_path):
         code, text = read(compress(data), file)
         assert code == 0 and "resource new" in text and "SECRET" not in text and text.count("not losses") == 1, text
     for data, fact in ((tar({"other.xml": new}), "cib.xml"), (bz2.compress(backup)[:-20], "damaged"), (report[:1200], "damaged"),
-                       (gzip.compress(tar({"log": bytes(65 << 20), "cib.xml": new}), 1), "64 MiB"), (b"", "input")):
+                       (gzip.compress(tar({"log": bytes(65 << 20), "cib.xml": new}), 1), "64 MiB"), (b"", "input"), (b"PK\3\4\0", "ZIP")):
         code, text = read(data)
         assert code == 1 and fact in text, text
+    large = tar({"r/n1/log": bytes(65 << 20), "r/n1/cib.xml": new})
+    for data in large, gzip.compress(large, 1):
+        command = re.search(r"with: (tar .*)", read(data)[1]).group(1)
+        assert subprocess.check_output(f"{command} --to-stdout", shell=True, cwd=tmp_path) == new
 
 
 def test_any_valid_cib_is_reported_in_full_and_accepted(cluster, pacemaker, tmp_path):

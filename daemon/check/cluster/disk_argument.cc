@@ -80,6 +80,7 @@ std::vector<std::string> disks_named_in(const std::vector<api::Command>& command
         names.insert(names.end(), property.list().begin(), property.list().end());
     }
   }
+  for (auto& name : names) name = disk::normalize_disk_name(name).value_or(name);
   return names;
 }
 

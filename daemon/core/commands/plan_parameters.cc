@@ -1,4 +1,4 @@
-// Rules for the parameters of the types ip-address, ocf-agent and systemd-unit.
+// Rules for the parameters of the types ip-address, nfs-export, ocf-agent and systemd-unit.
 #include "base/pacemaker_agents.h"
 #include "base/unit_type.h"
 #include "core/commands/planner.h"
@@ -18,12 +18,25 @@ bool is_link_local(const objects::IpBytes& ip) {
   return ip[0] == 0xfe && (ip[1] & 0xc0U) == 0x80;
 }
 
+// Rejects the notation of /etc/exports. Square brackets occur in IPv6 addresses and in patterns.
+bool is_one_nfs_client(const std::string& client) {
+  return std::ranges::all_of(client, [](unsigned char c) {
+    return c > ' ' && c < 0x7f && !is_in(static_cast<char>(c), std::string_view("(),;\"'"));
+  });
+}
+
 }  // namespace
 
 // A whole configuration may come from an earlier release, which accepted the value.
 Status Planner::refuse_new(const std::string& problem, const std::string& hint) {
   if (!context_.whole_configuration && !context_.stored)
     return refuse(ErrorCode::invalid_argument, problem, hint);
+  add_remark("Warning: " + problem);
+  return {};
+}
+
+Status Planner::refuse_unless_forced(const std::string& problem, const std::string& hint) {
+  if (!command_.force()) return refuse_new(problem, hint);
   add_remark("Warning: " + problem);
   return {};
 }
@@ -68,6 +81,13 @@ Status Planner::check_parameters(const std::string& type) {
     const auto need = pacemaker_need(parameters.get(ocf_agent::Agent), parameters.get(ocf_agent::Parameters));
     return need ? refuse_new(need->problem, need->hint) : Status();
   }
+  if (type == nfs_export::type_name && given(nfs_export::Clients))
+    for (const auto& client : parameters.get(nfs_export::Clients))
+      if (!is_one_nfs_client(client))
+        return refuse_unless_forced(
+            fmt::format("'{}' in Clients is not one address, network or host name", client),
+            "Separate the clients with commas, and put options into ExportOptions. Write for example "
+            "Clients=192.0.2.0/24,198.51.100.0/24");
   if (type == systemd_unit::type_name && given(systemd_unit::Unit)) {
     constexpr uint64_t level_of_timers = 5;
     const std::string unit = parameters.get(systemd_unit::Unit);

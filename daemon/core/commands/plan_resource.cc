@@ -2,6 +2,7 @@
 
 #include "base/disk_identity.h"
 #include "base/text/shell_word.h"
+#include "base/text/wwn.h"
 #include "core/commands/planner.h"
 #include "core/failover/placement/policy.h"
 #include "model/condition/holds.h"
@@ -116,6 +117,11 @@ Status Planner::set_disk(const std::string& resource, const std::string& group, 
   HOLDFAST_TRY(const auto device, identified(given));
   const std::string &name = given.value(), &disk = device.value(), key = resource_path(resource);
   const std::string lun = is_lun_url(name) && !is_lun_url(given.disk()) ? given.disk() : "";
+  // The lookup on the client's machine fails for a malformed WWN.
+  if (is_disk_identity(disk) && !given.no_disk().empty())
+    if (const auto normal = disk::normalize_disk_name(disk); !normal)
+      RETURN_IF_ERROR(
+          refuse_unless_forced(normal.error().message, "Copy the whole WWN from: holdfast disk list"));
   RETURN_IF_ERROR(check_disk_is_free(resource, disk));
   if (!lun.empty()) RETURN_IF_ERROR(check_disk_is_free(resource, lun));
   RETURN_IF_ERROR(set_property(Scope::resource, physical_disk::type_name, key, device));

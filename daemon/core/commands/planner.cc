@@ -4,6 +4,7 @@
 #include "model/configuration/deleted_objects.h"
 #include "model/configuration/expected.h"
 #include "model/properties/fields.h"
+#include "model/properties/secret_text.h"
 #include "model/properties/secrets.h"
 #include "model/state/nodes.h"
 #include "model/time/local_time.h"
@@ -170,7 +171,7 @@ std::string Planner::describe() const {
 }
 
 tl::unexpected<Error> Planner::refuse(ErrorCode code, std::string why, std::string hint) const {
-  return fail(code, without_logins(fmt::format("Cannot {}: {}", describe(), why), "***"), 0, std::move(hint));
+  return fail(code, without_secrets_in(fmt::format("Cannot {}: {}", describe(), why)), 0, std::move(hint));
 }
 tl::unexpected<Error> Planner::refuse(Error error) const {
   return refuse(error.code, error.message, error.hint);

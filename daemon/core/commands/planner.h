@@ -123,6 +123,7 @@ class Planner {
   Status resource_feedback();
   Status resource_restore();
   Status refuse_new(const std::string& problem, const std::string& hint);
+  Status refuse_unless_forced(const std::string& problem, const std::string& hint);
   Result<std::vector<api::Property>> normalized_properties(const std::string& type);
   Status check_parameters(const std::string& type);
   Status check_address_is_free(const std::string& resource, const std::string& address);

@@ -6,6 +6,7 @@
 #include "base/threads/thread_pool.h"
 #include "frontends/dbus/as_user.h"
 #include "frontends/dbus/polkit.h"
+#include "model/properties/secret_text.h"
 
 namespace holdfast::dbus {
 namespace {
@@ -42,7 +43,9 @@ Result<api::Response> put(const Question& question, uid_t user, const std::strin
 }  // namespace
 
 int set_error(sd_bus_error* out, const Error& error) {
-  return sd_bus_error_set(out, error_name(error.code).c_str(), error.text().c_str());
+  Error shown = error;
+  shown.message = core::without_secrets_in(error.message);
+  return sd_bus_error_set(out, error_name(error.code).c_str(), shown.text().c_str());
 }
 
 int Calls::begin(sd_bus_message* call, Question question, sd_bus_error* error) {

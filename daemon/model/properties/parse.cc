@@ -7,6 +7,7 @@
 #include "build_config.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
+#include "model/properties/secret_text.h"
 
 namespace holdfast::core {
 namespace {
@@ -71,7 +72,8 @@ bool read_number(const Property& p, std::string_view s, uint64_t* out) {
 
 tl::unexpected<Error> unsuitable(const Property& p, const std::string& given, std::string_view wanted) {
   return fail(ErrorCode::invalid_argument,
-              fmt::format("Invalid value '{}' for {}: expected {}", p.secret ? "***" : excerpt(given),
+              fmt::format("Invalid value '{}' for {}: expected {}",
+                          is_secret_name(p.name) ? "***" : excerpt(without_secrets_in(given)),
                           std::string(p.name), std::string(wanted)));
 }
 

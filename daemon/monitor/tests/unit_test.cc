@@ -503,6 +503,16 @@ TEST_F(SystemdUnit, TheStopFailsIfSystemdRefusesToStopATransientService) {
   EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE);
 }
 
+TEST_F(SystemdUnit, ATransientServiceCausesANote) {
+  write_launcher("--unit=noted /bin/sleep 1000");
+  MonitorProcess m({});
+  m.run(Order::OPEN, "u", "systemd-unit", {{"Unit", "launcher"}});
+  const std::string report = m.run(Order::ONLINE, "u", "", {{"Unit", "launcher"}}).SerializeAsString();
+  EXPECT_NE(report.find("Note.Tracking"), std::string::npos) << report;
+  EXPECT_EQ(report.find("not tracked"), std::string::npos) << report;
+  m.run(Order::OFFLINE, "u");
+}
+
 TEST_F(SystemdUnit, TheWarningOfAnUnnamedTransientServiceOmitsItsArguments) {
   write_launcher("-E PASSWORD=hunter2 /bin/true");
   MonitorProcess m({});

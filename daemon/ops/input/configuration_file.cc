@@ -132,6 +132,10 @@ Json to_json(const core::Configuration& c) {
 
 Result<core::Configuration> parse_configuration(const std::string& text, const std::string& file) {
   HOLDFAST_TRY(const DocumentValue root, parse_document(text, file));
+  return read_configuration(root, file);
+}
+
+Result<core::Configuration> read_configuration(const DocumentValue& root, const std::string& file) {
   // An export that failed leaves an empty file, and a configuration without groups deletes them all.
   if (root.children.empty())
     return fail(ErrorCode::invalid_argument,

@@ -8,9 +8,14 @@
 #include "base/text/nesting.h"
 #include "base/text/saved_text.h"
 #include "config/toml.h"
+#include "model/properties/secret_text.h"
 
 namespace holdfast::ops {
 namespace {
+
+std::string shown_value(std::string_view name, std::string_view value) {
+  return core::is_secret_name(name) ? "***" : excerpt(core::without_secrets_in(value));
+}
 
 using ValueKind = DocumentValue::Kind;
 
@@ -85,10 +90,13 @@ class JsonReader : public nlohmann::json::json_sax_t {
     const std::string_view said = error.what();
     const size_t detail = said.find(" - ");
     std::string problem = detail == std::string_view::npos ? "" : std::string(said.substr(detail + 3));
+    // An item of a list has the name of the list.
+    const std::string shown =
+        shown_value(name_.empty() && !open_.empty() ? open_.back().value.name : name_, token);
     if (const size_t at = problem.find(token); at != std::string::npos)
-      problem.replace(at, token.size(), excerpt(token));
+      problem.replace(at, token.size(), shown);
     if (error.id == number_overflow)
-      problem = fmt::format("expected a whole number of at most 19 digits, found {}", excerpt(token));
+      problem = fmt::format("expected a whole number of at most 19 digits, found {}", shown);
     error_ = error_at(file_, line_, with_reason("invalid JSON", problem));
     return false;
   }
@@ -159,7 +167,7 @@ const DocumentValue* DocumentValue::find(std::string_view member) const {
 std::string DocumentValue::found() const {
   if (kind == Kind::table) return "a table";
   if (kind == Kind::list) return "a list";
-  return kind == Kind::text ? "\"" + excerpt(text) + "\"" : excerpt(text);
+  return kind == Kind::text ? "\"" + shown_value(name, text) + "\"" : shown_value(name, text);
 }
 
 Result<DocumentValue> parse_json_document(std::string_view text, const std::string& file) {

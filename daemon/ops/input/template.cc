@@ -1,20 +1,21 @@
 #include "ops/input/template.h"
 
 #include <algorithm>
-#include <cctype>
 #include <filesystem>
-#include <map>
 #include <set>
 
 #include "base/io/read_file.h"
 #include "base/io/user_file.h"
 #include "base/text/nearest.h"
+#include "base/text/pasted.h"
 #include "base/text/saved_text.h"
 #include "base/text/shell_word.h"
+#include "base/text/utf8.h"
 #include "build_config.h"
 #include "config/toml.h"
-#include "config/toml_text.h"
+#include "model/properties/secret_text.h"
 #include "ops/input/configuration_file.h"
+#include "ops/input/placeholders.h"
 
 namespace holdfast::ops {
 namespace {
@@ -75,31 +76,28 @@ Result<Template::Parameter> parameter_of(const std::string& file, const std::str
   return out;
 }
 
-using Values = std::map<std::string, std::string>;
+using Values = Placeholders::Values;
 
-// With `quoted`, values are escaped for a TOML string. Braces around anything except a name are kept.
-Result<std::string> replace(const std::string& text, const Values& values, bool quoted,
-                            const std::string& file) {
-  std::string out;
-  for (size_t at = 0; at < text.size();) {
-    size_t end = at + 1;
-    while (text[at] == '{' && end < text.size() && std::isalnum(static_cast<unsigned char>(text[end]))) ++end;
-    if (text[at] != '{' || end == at + 1 || end == text.size() || text[end] != '}') {
-      out += text[at++];
-      continue;
-    }
-    const std::string name = text.substr(at + 1, end - at - 1);
-    const auto value = values.find(name);
-    if (value == values.end())
+// The template is parsed first, so that no value can change its structure.
+// NOLINTNEXTLINE(misc-no-recursion): parse_document() limits the depth
+Status fill_document(Placeholders& placeholders, DocumentValue* value) {
+  HOLDFAST_TRY(value->name, placeholders.fill(value->name));
+  HOLDFAST_TRY(value->text, placeholders.fill(value->text, value->name));
+  for (auto& child : value->children) RETURN_IF_ERROR(fill_document(placeholders, &child));
+  return {};
+}
+
+Result<Values> parse_given(const std::vector<std::string>& given) {
+  Values out;
+  for (const auto& pair : given) {
+    const size_t equals = pair.find('=');
+    if (equals == std::string::npos || equals == 0)
+      return fail(ErrorCode::invalid_argument, fmt::format("Cannot parse '{}': expected Name=Value", pair));
+    const std::string name = pair.substr(0, equals), value = pair.substr(equals + 1);
+    if (to_utf8(value) != value)
       return fail(ErrorCode::invalid_argument,
-                  fmt::format("{}: {{{}}} is not a parameter of this template", file, name));
-    const std::string inside = quoted ? toml_text::quoted(value->second) : "";
-    out += quoted ? inside.substr(1, inside.size() - 2) : value->second;
-    // A short template can repeat a long value.
-    if (out.size() > document_bytes_max)
-      return fail(ErrorCode::invalid_argument,
-                  fmt::format("Cannot use the template {}: the result is larger than 64 MiB", file));
-    at = end + 1;
+                  fmt::format("Cannot use {}: the value is not valid UTF-8", name));
+    out[name] = core::is_secret_name(name) ? value : trim_pasted(value);
   }
   return out;
 }
@@ -190,14 +188,8 @@ Result<Template> find_template(const std::string& name) {
 }
 
 Result<core::Configuration> fill_in(const Template& from, const std::string& group,
-                                    const std::vector<std::string>& given) {
-  Values rest;
-  for (const auto& pair : given) {
-    const size_t equals = pair.find('=');
-    if (equals == std::string::npos || equals == 0)
-      return fail(ErrorCode::invalid_argument, fmt::format("Cannot parse '{}': expected Name=Value", pair));
-    rest[pair.substr(0, equals)] = pair.substr(equals + 1);
-  }
+                                    const std::vector<std::string>& given, bool force) {
+  HOLDFAST_TRY(Values rest, parse_given(given));
   Values values = {{"group", group}};
   for (const auto& parameter : from.parameters) {
     auto typed = rest.extract(parameter.name);
@@ -208,14 +200,15 @@ Result<core::Configuration> fill_in(const Template& from, const std::string& gro
       values[parameter.name] = *parameter.standard;
   }
   // A default can refer to {group}, and to parameters that were given or have a constant default.
-  const Values constants = values;
+  Placeholders constants(values, from.file, force);
   for (const auto& parameter : from.parameters) {
-    if (constants.contains(parameter.name)) continue;
-    HOLDFAST_TRY(values[parameter.name],
-                 replace(parameter.standard.value_or(""), constants, false, from.file));
+    if (values.contains(parameter.name)) continue;
+    HOLDFAST_TRY(values[parameter.name], constants.fill(parameter.standard.value_or(""), parameter.name));
   }
-  HOLDFAST_TRY(const std::string text, replace(from.text, values, true, from.file));
-  HOLDFAST_TRY(auto out, parse_configuration(text, from.file));
+  Placeholders all(std::move(values), from.file, force);
+  HOLDFAST_TRY(DocumentValue document, parse_document(from.text, from.file));
+  RETURN_IF_ERROR(fill_document(all, &document));
+  HOLDFAST_TRY(auto out, read_configuration(document, from.file));
   if (out.groups.size() != 1 || out.groups.count(group) == 0 || !out.cluster.empty() || !out.types.empty())
     return fail(ErrorCode::invalid_argument, fmt::format("Cannot use the template {}: it must define only "
                                                          "the group [groups.\"{{group}}\"] and its resources",

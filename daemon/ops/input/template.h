@@ -29,8 +29,8 @@ Result<Template> find_template(const std::string& name);
 std::vector<Template> all_templates();
 Result<Template> parse_template(const std::string& text, const std::string& file);
 // Returns one group with its resources. Each "Name=Value" in `given` is a template parameter, or else a
-// property of the group.
+// property of the group. See placeholders.h for `force`.
 Result<core::Configuration> fill_in(const Template& from, const std::string& group,
-                                    const std::vector<std::string>& given);
+                                    const std::vector<std::string>& given, bool force = false);
 
 }  // namespace holdfast::ops

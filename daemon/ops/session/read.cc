@@ -1,5 +1,6 @@
 #include "ops/session/read.h"
 
+#include "base/text/pasted.h"
 #include "base/text/saved_text.h"
 #include "base/text/shell_word.h"
 #include "model/configuration/past.h"
@@ -20,12 +21,12 @@ Result<std::string> read_input(Context& context, const std::string& file, size_t
 }
 
 Result<std::string> read_word(Context& context, const std::string& word) {
-  if (word != "-") return word;
+  if (word != "-") return trim_pasted(word);
   HOLDFAST_TRY(const std::string text, read_input(context, word, small_file_bytes_max));
   const auto lines = nonblank_lines(text);
   if (lines.empty())
     return fail(ErrorCode::invalid_argument, "Cannot read the value: standard input is empty");
-  return lines.front().text;
+  return trim_pasted(lines.front().text);
 }
 
 Status go_back(client::Client& client, uint64_t sequence, const std::string& key, bool applications,

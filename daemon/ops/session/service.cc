@@ -1,9 +1,13 @@
 #include "ops/session/service.h"
 
+#include <algorithm>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "base/text/pasted.h"
 #include "holdfast/elsewhere.h"
+#include "model/properties/property.h"
+#include "model/properties/secret_text.h"
 #include "ops/session/output.h"
 #include "proto/published.h"
 
@@ -18,20 +22,29 @@ std::string next_step_of(const Error& error) {
   return {};
 }
 
+// Blanks can be significant in a secret, in free text, and in a parameter that only its plug-in knows.
+std::string typed_value(const std::string& name, const std::string& value) {
+  const bool is_known = std::ranges::count(core::all_properties(), name, &core::Property::name) != 0;
+  if (!is_known || core::is_secret_name(name) || name == "Description") return value;
+  std::string trimmed = trim_pasted(value);
+  return trimmed.ends_with('\\') ? value : trimmed;  // A command line can end with an escaped blank.
+}
+
 }  // namespace
 
 int report(Context& context, const Error& error, int exit_code) {
-  const std::string hint = next_step_of(error);
+  const std::string hint = next_step_of(error), message = core::without_secrets_in(error.message);
   if (context.json) {
     keep_exact(context.err);
     print_json(context.err, Json{{"error", std::string(to_string(error.code))},
-                                 {"message", error.message},
+                                 {"message", message},
                                  {"errno", error.os_errno},
                                  {"hint", hint},
                                  {"exit_code", exit_code}});
     return exit_code;
   }
   Error plain = error;
+  plain.message = message;
   plain.hint.clear();
   context.err << "holdfast: " << in_one_line(plain.text()) << "\n";
   if (!hint.empty()) context.err << "  next: " << in_one_line(hint) << "\n";
@@ -39,10 +52,11 @@ int report(Context& context, const Error& error, int exit_code) {
 }
 
 void print_warning(Context& context, const std::string& text) {
+  const std::string shown = core::without_secrets_in(text);
   if (context.json)
-    context.err << Json{{"warning", text}}.dump(-1, ' ', false, Json::error_handler_t::replace) << "\n";
+    context.err << Json{{"warning", shown}}.dump(-1, ' ', false, Json::error_handler_t::replace) << "\n";
   else
-    context.err << "holdfast: Warning: " << in_one_line(text) << "\n";
+    context.err << "holdfast: Warning: " << in_one_line(shown) << "\n";
 }
 
 int confirm(Context& context, const std::string& question) {
@@ -53,7 +67,8 @@ int confirm(Context& context, const std::string& question) {
                    fmt::format("{}. Cannot ask for confirmation without a terminal", question),
                    "Repeat the command with --yes"},
                   exit_usage);
-  context.err << fmt::format("{}. Continue? [y/N] ", in_one_line(question)) << std::flush;
+  context.err << fmt::format("{}. Continue? [y/N] ", in_one_line(core::without_secrets_in(question)))
+              << std::flush;
   std::string answer;
   std::getline(context.in, answer);
   if (answer == "y" || answer == "Y" || answer == "yes") return exit_ok;
@@ -140,7 +155,7 @@ Result<std::vector<api::Property>> parse_properties(const std::vector<std::strin
                   "Write for example RestartThreshold=3, PreferredOwners=n1,n2 or 'CommandLine=/usr/bin/app "
                   "--port 80'");
     out.emplace_back().set_name(text.substr(0, equals));
-    out.back().set_value(text.substr(equals + 1));
+    out.back().set_value(typed_value(out.back().name(), text.substr(equals + 1)));
   }
   for (const auto& name : unset) {
     out.emplace_back().set_name(name);
@@ -181,13 +196,14 @@ int run_command(Context& context, api::Command command, bool waits, const std::s
     return exit_ok;
   }
   bool asked_only = waits && context.wait_seconds == 0;
-  context.out << in_one_line(done);
+  context.out << in_one_line(core::without_secrets_in(done));
   if (asked_only) context.out << " (requested, without waiting for the result)";
   // A node that was stopped may have been the one that answered; then it has been said all the same.
   if (where && !asked_only)
     if (const auto remark = where(*client)) context.out << in_one_line(*remark);
   context.out << "\n";
-  if (!response->message().empty()) context.out << "  " << in_one_line(response->message()) << "\n";
+  if (!response->message().empty())
+    context.out << "  " << in_one_line(core::without_secrets_in(response->message())) << "\n";
   return exit_ok;
 }
 

@@ -21,8 +21,7 @@ Result<std::string> read_limited(const Archive& from, size_t bytes_max, size_t* 
     *total += static_cast<size_t>(size);
     if (*total > bytes_max)
       return fail(ErrorCode::invalid_argument,
-                  fmt::format("the unpacked data exceed the limit of {} MiB", bytes_max >> 20), 0,
-                  "Extract only the needed file with: tar -xf ARCHIVE MEMBER");
+                  fmt::format("the unpacked data exceed the limit of {} MiB", bytes_max >> 20));
     content.append(part.data(), static_cast<size_t>(size));
   }
   return content;

@@ -1,5 +1,6 @@
 #include "witness/client/names.h"
 
+#include "base/text/pasted.h"
 #include "base/threads/priority.h"
 #include "base/witness_name.h"
 #include "witness/protocol/protocol.h"
@@ -43,11 +44,12 @@ std::string Token::text() const {
 }
 
 Result<Token> Token::parse(const std::string& text) {
-  if (!text.starts_with(prefix))
+  const std::string word = trim_pasted(text);
+  if (!word.starts_with(prefix))
     return fail(ErrorCode::invalid_argument, fmt::format("the token does not start with '{}'", prefix), 0,
                 "Create a token on the witness with: holdfast witness token --address ADDRESS");
   HOLDFAST_TRY(const auto token,
-               pki::decode_token(std::string(node_token_prefix) + text.substr(prefix.size())));
+               pki::decode_token(std::string(node_token_prefix) + word.substr(prefix.size())));
   HOLDFAST_TRY(const auto name, OutsideName::parse(join(token.addresses)));
   return Token{name.text(), token.secret};
 }

@@ -30,5 +30,20 @@ TEST(Wwn, ASuffixNeedsSixDigitsAndOneMatch) {
   EXPECT_EQ(shortest_suffix(b, {a}), "");
 }
 
+TEST(Wwn, APastedWwnIsNormalizedOrRefused) {
+  const std::string wwn = "naa.5000c500a1b2c3d4";
+  for (const char* text :
+       {"naa.5000c500a1b2c3d4 ", "\u00a0naa.5000c500a1b2c3d4\u200b\r\n", "NAA.0x5000C500A1B2C3D4",
+        "naa.50:00:c5:00:a1:b2:c3:d4", "naa. 5000 c500 a1b2 c3d4"}) {
+    EXPECT_EQ(normalize_disk_name(text).value_or(""), wwn) << text;
+    EXPECT_EQ(match_disk(text, {wwn}).value_or(""), wwn) << text;
+  }
+  for (const char* text : {"naa.", "naa.5000c500a1b2c3d", "naa.5000c500a1b2c3dx", "naa.6001405…", "eui.0025"})
+    EXPECT_FALSE(normalize_disk_name(text)) << text;
+  for (const char* text : {"t10.ATA  Disk 1", "eui.0025385b71b07e2f00000001", "mpatha", "iscsi://h/t/0 ", ""})
+    EXPECT_EQ(normalize_disk_name(text).value_or("refused"), text);
+  EXPECT_EQ(normalize_disk_name(" /dev/sdb\t").value_or(""), "/dev/sdb");
+}
+
 }  // namespace
 }  // namespace holdfast::disk

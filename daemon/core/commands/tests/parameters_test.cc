@@ -1,4 +1,4 @@
-// The parameters of the types ip-address and ocf-agent.
+// The parameters of the types ip-address, nfs-export, ocf-agent and physical-disk.
 #include <gtest/gtest.h>
 
 #include "core/commands/tests/test_cluster.h"
@@ -89,6 +89,27 @@ TEST(NewRefusals, OnlyWarnInAWholeConfiguration) {
   const Asked standalone =
       new_resource("ocf-agent", {{"Agent", "heartbeat:pgsql"}, {"Parameters", "rep_mode=none"}});
   EXPECT_TRUE(plan_command(tree, standalone.command, context()));
+}
+
+Asked nfs_export_to(const std::string& clients) {
+  return new_resource("nfs-export", {{"Directory", "/srv/x"}, {"Clients", clients}});
+}
+
+TEST(MistypedValues, AreRefusedUnlessForcedOrApplied) {
+  const Tree tree = small_cluster();
+  CommandContext applying = context();
+  applying.whole_configuration = true;
+  for (Asked asked : {nfs_export_to("192.0.2.0/24 198.51.100.0/24"), nfs_export_to("a,192.0.2.0/24(rw)"),
+                      new_resource("physical-disk", {{"Device", "naa.7f935e"}}).not_found("malformed")}) {
+    const auto refused = plan_command(tree, asked.command, context());
+    ASSERT_FALSE(refused);
+    EXPECT_EQ(refused.error().code, ErrorCode::invalid_argument);
+    EXPECT_TRUE(plan_command(tree, asked.command, applying).value().remark.starts_with("Warning: "));
+    EXPECT_TRUE(plan_command(tree, asked.force().command, context()).value().remark.starts_with("Warning: "));
+  }
+  const Asked valid =
+      nfs_export_to("192.0.2.0/255.255.255.0, [2001:db8::]/64,*.example.org,@staff,web[1-3],gss/krb5");
+  EXPECT_EQ(plan_command(tree, valid.command, context()).value().remark, "");
 }
 
 Asked source_agent(const std::string& address) {

@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "base/disk_identity.h"
+#include "base/text/pasted.h"
 #include "base/text/size.h"
 #include "base/text/wwn.h"
 #include "base/witness_name.h"
@@ -12,9 +13,9 @@
 #include "frontends/cli/common/actions.h"
 #include "iscsi/block/disk_name.h"
 #include "model/lun/survival.h"
+#include "model/properties/secret_text.h"
 #include "model/quorum/witnesses.h"
 #include "ops/session/read.h"
-#include "ops/session/redact.h"
 #include "ops/session/service.h"
 #include "storage/quorum/nvme_quorum.h"
 #include "storage/quorum/witness_survey.h"
@@ -25,9 +26,13 @@ namespace holdfast::cli {
 namespace {
 
 // A present witness keeps its name, because a dead disk cannot be resolved.
-std::string witness_name(const std::string& typed, const std::vector<std::string>& present) {
-  if (is_file_witness(typed) || is_in(typed, present)) return typed;
-  const std::string identity = disk::parse_wwn(typed);
+std::string witness_name(const std::string& pasted, const std::vector<std::string>& present) {
+  std::string typed = trim_pasted(pasted);
+  if (is_in(typed, present)) return typed;
+  if (const size_t pin = typed.rfind('/'); typed.starts_with(outside_witness_prefix))
+    return typed.substr(0, pin) + to_lower_ascii(typed.substr(pin));
+  if (is_file_witness(typed)) return typed;
+  const std::string identity = disk::parse_wwn(disk::normalize_disk_name(typed).value_or(typed));
   const auto same = std::ranges::find(present, identity, disk::parse_wwn);
   return identity.empty() || same == present.end() ? disk::name_for_every_boot(typed) : *same;
 }
@@ -98,7 +103,8 @@ SetPreview preview_set(const api::Status& status, const std::vector<std::string>
 // With `old`, the typed devices replace only that witness. A replacement never formats a diverged witness.
 int change_witnesses(Context& c, const std::vector<std::string>& typed, const std::string& old, bool replaces,
                      bool force) {
-  if (std::ranges::any_of(typed, [](const auto& word) { return word.starts_with(witness::Token::prefix); }))
+  if (std::ranges::any_of(
+          typed, [](const auto& word) { return trim_pasted(word).starts_with(witness::Token::prefix); }))
     return report(c, {ErrorCode::invalid_argument, 0, "Cannot change the witnesses: a token is not a device",
                       "Get the name of the device with: holdfast witness join TOKEN"});
   auto client = connect(c);
@@ -126,7 +132,7 @@ int change_witnesses(Context& c, const std::vector<std::string>& typed, const st
                           witness.device()),
               fmt::format("Read " HOLDFAST_DOC_DIR
                           "/troubleshooting/quorum-rolled-back.md. To destroy these updates, run: {} --force",
-                          core::quorum_set_command(devices))});
+                          core::without_secrets_in(core::quorum_set_command(devices)))});
 
   api::WhatIf trial;
   api::Command& command = *trial.add_commands();
@@ -141,7 +147,7 @@ int change_witnesses(Context& c, const std::vector<std::string>& typed, const st
   if (const Status safe = accept_new_disks(c, {command}, force); !safe) return report(c, safe.error());
 
   const SetPreview preview = preview_set(*status, devices);
-  if (!c.json) c.out << preview.text << std::flush;
+  if (!c.json) c.out << core::without_secrets_in(preview.text) << std::flush;
   warn_of_less_space(c, status->quorum(), preview.formatted);
   warn_of_absent_disks(c, {command});
   if (const int no = confirm(c, preview.formatted.empty() ? "This sets the witnesses of the quorum"
@@ -183,10 +189,10 @@ int quorum_replace(Context& c, const ChangeOptions& given) {
       warn_of_less_space(c, status->quorum(), {device});
   warn_of_absent_disks(c, {command});
   if (const int no =
-          confirm_on_terminal(c, fmt::format("This overwrites the LUN {} with the quorum", redact(device))))
+          confirm_on_terminal(c, fmt::format("This overwrites the LUN {} with the quorum", device)))
     return no;
   if (auto fit = test_new_device(c, device); !fit) return report(c, fit.error());
-  return run_command(c, command, true, fmt::format("The quorum is now on {}", redact(device)));
+  return run_command(c, command, true, fmt::format("The quorum is now on {}", device));
 }
 
 }  // namespace holdfast::cli

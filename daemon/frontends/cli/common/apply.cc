@@ -11,6 +11,7 @@
 #include "holdfast/named.h"
 #include "model/configuration/past.h"
 #include "model/properties/fields.h"
+#include "model/properties/secret_text.h"
 #include "model/properties/secrets.h"
 #include "model/schema/objects.h"
 #include "ops/configuration/modify.h"
@@ -53,7 +54,7 @@ Result<api::Response> validate_and_submit(Context& c, client::Client& client, co
   warn_of_absent_disks(c, {changes.commands().begin(), changes.commands().end()});
   warn_of_unsafe_disks(c, {changes.commands().begin(), changes.commands().end()});
   if (!valid->message().empty() && (dry_run || c.json || !c.yes))
-    c.err << "holdfast: " << in_one_line(valid->message()) << "\n";
+    c.err << "holdfast: " << in_one_line(core::without_secrets_in(valid->message())) << "\n";
   if (!dry_run)
     *declined = confirm(c, "This makes " + count + (changes.commands_size() == 1 ? "" : " at once") + stops);
   if (dry_run || *declined != exit_ok) return valid;
@@ -126,7 +127,8 @@ int confirm_and_apply(Context& c, client::Client& client, const PlanChanges& pla
     c.out << "Dry run: the changes are valid, and nothing was changed\n";
   } else {
     c.out << fmt::format("{}, as update {}\n", in_one_line(done), response->sequence());
-    if (!response->message().empty()) c.out << "  " << in_one_line(response->message()) << "\n";
+    if (!response->message().empty())
+      c.out << "  " << in_one_line(core::without_secrets_in(response->message())) << "\n";
     if (changes.confirm_s() != 0)
       c.out << fmt::format("  The change is undone after {} s unless you run: holdfast confirm\n",
                            changes.confirm_s());

@@ -42,10 +42,19 @@ Result<pacemaker::ImportOptions> with_supplied_disks(const PacemakerOptions& opt
 
 // An archive from crm_report has a CIB for each node. As in Pacemaker, the highest version wins.
 Result<UnpackedFile> read_cib(Context& context, const std::string& file, const std::string& source) {
-  HOLDFAST_TRY(std::string bytes, file == "-" ? read_bytes(context.in, source, document_bytes_max)
-                                              : read_bytes(file, document_bytes_max));
-  auto found = unpack(std::move(bytes), "cib.xml", document_bytes_max);
-  if (!found) return fail("Cannot read " + source, found.error());
+  // An archive can be too large or damaged because of its other members.
+  const auto with_hint = [&](Error error) {
+    if (error.code == ErrorCode::invalid_argument)
+      error.hint = fmt::format(
+          "Import only the file cib.xml. Extract it from an archive with: tar -xvf {} --wildcards '*cib.xml'",
+          file == "-" ? "ARCHIVE" : shell_word(file));
+    return error;
+  };
+  auto bytes =
+      file == "-" ? read_bytes(context.in, source, document_bytes_max) : read_bytes(file, document_bytes_max);
+  if (!bytes) return fail(with_hint(bytes.error()));
+  auto found = unpack(std::move(*bytes), "cib.xml", document_bytes_max);
+  if (!found) return fail("Cannot read " + source, with_hint(found.error()));
   std::map<std::vector<uint64_t>, UnpackedFile> versions;
   for (UnpackedFile& cib : *found) {
     cib.path = in_one_line(to_utf8(cib.path));

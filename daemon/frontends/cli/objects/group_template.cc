@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/io/read_file.h"
+#include "base/text/pasted.h"
 #include "base/text/shell_word.h"
 #include "check/cluster/disk_argument.h"
 #include "check/cluster/new_disks.h"
@@ -32,6 +33,10 @@ void print(std::ostream& out, const Template& one) {
   table.print(out, "  ");
 }
 
+std::string value_in(const std::string& assignment) {
+  return trim_pasted(assignment.substr(assignment.find('=') + 1));
+}
+
 // A suffix in the template's own text stays, and is refused like a suffix in any other file.
 int expand_typed_suffixes(Context& c, const ChangeOptions& o, core::Configuration* group) {
   for (auto& [name, settings] : group->resources) {
@@ -39,7 +44,7 @@ int expand_typed_suffixes(Context& c, const ChangeOptions& o, core::Configuratio
     if (device == settings.end() || type == settings.end() ||
         type->second.text() != core::physical_disk::type_name)
       continue;
-    const auto names_device = [&](const auto& word) { return word.ends_with("=" + device->second.text()); };
+    const auto names_device = [&](const auto& word) { return value_in(word) == device->second.text(); };
     if (std::ranges::any_of(o.properties, names_device))
       if (const int no = expand_disk_suffix(c, DiskAccess::write, device->second.mutable_text())) return no;
   }
@@ -50,8 +55,7 @@ void warn_of_unknown_choices(Context& c, const Template& from, const ChangeOptio
   for (const auto& parameter : from.parameters) {
     const auto choices = names_in(parameter.choices_in);
     for (const auto& word : o.properties)
-      if (!choices.empty() && word.starts_with(parameter.name + "=") &&
-          !is_in(word.substr(parameter.name.size() + 1), choices))
+      if (!choices.empty() && word.starts_with(parameter.name + "=") && !is_in(value_in(word), choices))
         print_warning(c, fmt::format("{} is not installed on this node: {} has only {}", word,
                                      parameter.choices_in, join(choices)));
   }
@@ -67,7 +71,7 @@ int group_from_template(Context& c, const ChangeOptions& o) {
                   exit_usage);
   const auto from = find_template(o.from_template);
   if (!from) return report(c, from.error(), exit_usage);
-  auto fresh = fill_in(*from, o.object, o.properties);
+  auto fresh = fill_in(*from, o.object, o.properties, o.force);
   if (!fresh) return report(c, fresh.error(), exit_usage);
   if (const int no = expand_typed_suffixes(c, o, &*fresh)) return no;
   warn_of_unknown_choices(c, *from, o);
@@ -77,6 +81,8 @@ int group_from_template(Context& c, const ChangeOptions& o) {
     HOLDFAST_TRY(auto changes, plan_additions(present, *fresh));
     if (!o.force)
       RETURN_IF_ERROR(refuse_unsafe_disks(c, {changes.commands().begin(), changes.commands().end()}));
+    for (auto& command : *changes.mutable_commands())
+      if (o.force && command.verb() == api::Command::RESOURCE_CREATE) command.set_force(true);
     return changes;
   };
   const int exit_code = confirm_and_apply(c, *client, plan, false, "created group '" + o.object + "'");

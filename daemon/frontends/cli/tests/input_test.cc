@@ -3,10 +3,13 @@
 
 #include <sstream>
 
+#include "base/text/saved_text.h"
 #include "frontends/cli/db/export_file.h"
 #include "frontends/cli/screen.h"
+#include "frontends/cli/tests/cli_run.h"
 #include "ops/input/configuration_file.h"
 #include "ops/session/output.h"
+#include "ops/session/service.h"
 
 namespace holdfast::cli {
 namespace {
@@ -40,6 +43,34 @@ TEST(InputErrors, NameTheLineAndTheFoundAndExpectedValue) {
                  "f:4: ", {"found 2"});
   expect_refusal(parse_configuration("{\"groups\":\n1e999}", "f"), "f:2: ", {"found 1e999"});
   expect_refusal(parse_configuration("{\"a\": 1,\n \"b\": NaN}", "f.json"), "f.json:2: invalid JSON:", {});
+}
+
+TEST(InputErrors, DoNotRepeatASecret) {
+  for (const char* text : {R"({"groups": "iscsi://u%S3C@h/t/0"})", R"({"a": {"Password": "S3C\q"}})",
+                           R"({"a": {"Environment": ["A=S3C\q"]}})"})
+    EXPECT_THAT(parse_configuration(text, "f").error().message, ::testing::Not(::testing::HasSubstr("S3C")));
+  testing::CliRun cli;
+  for (const char* format : {"--yes", "--json"})
+    for (const char* misplaced : {"iscsi://u%S3C@h/t/0", "FenceSecrets=pass=S3C"}) {
+      EXPECT_EQ(cli({format, "group", "offline", "g", misplaced}), 2);
+      EXPECT_THAT(cli.err.str(), ::testing::HasSubstr("***"));
+      EXPECT_THAT(cli.err.str(), ::testing::Not(::testing::HasSubstr("S3C")));
+    }
+}
+
+TEST(InputErrors, NameAZipArchive) {
+  expect_refusal(text_of(std::string("PK\x03\x04\x14\0\0\0", 8), "f"), "Cannot read f", {"ZIP"});
+}
+
+TEST(TypedValues, AreTrimmedUnlessBlanksCanBeSignificant) {
+  const auto value = [](const std::string& typed) {
+    return ops::parse_properties({typed}, {}).value()[0].value();
+  };
+  EXPECT_EQ(value("Unit= nginx\u00a0"), "nginx");
+  EXPECT_EQ(value("FailoverThreshold=3\r"), "3");
+  for (const std::string name : {"Environment", "Description", "OfAPlugin"})
+    EXPECT_EQ(value(name + "=A=b "), "A=b ");
+  EXPECT_EQ(value("CommandLine=echo \\ "), "echo \\ ");
 }
 
 TEST(InputErrors, DoNotRepeatALongValue) {

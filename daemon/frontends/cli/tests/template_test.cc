@@ -100,5 +100,37 @@ TEST(Templates, WhatIsFilledInStaysText) {
   EXPECT_FALSE(parse_template("[parameters\n", "one.toml"));
 }
 
+// Returns the CommandLine that a template makes of `line`, or "refused".
+std::string filled_command(const std::string& line, const std::string& given, bool force = false) {
+  const std::string source = R"([parameters]
+Value = { help = "value", default = "" }
+Arguments = { help = "arguments", default = "" }
+[groups."{group}"]
+[resources.app]
+Type = "generic-program"
+CommandLine = """)" + line + "\"\"\"";
+  const auto made = fill_in(parse_template(source, "app.toml").value(), "g", {given}, force);
+  return made ? text(*made, "app", "CommandLine") : "refused";
+}
+
+TEST(Templates, AValueStaysOneArgument) {
+  EXPECT_EQ(filled_command("app '--dir={Value}/x'", "Value=a' 'b"), R"(app '--dir=a'\'' '\''b/x')");
+  EXPECT_EQ(filled_command(R"(app "{Value}" x)", R"(Value=$a" 'b\c)"), R"(app "\$a\" 'b\\c" x)");
+  EXPECT_EQ(filled_command(R"(app "it's" \\' {Value})", "Value=a;b"), R"(app "it's" \' 'a;b')");
+  EXPECT_EQ(filled_command("app {Value}", "Value=/srv/a"), "app /srv/a");
+  EXPECT_EQ(filled_command("app {Value}", "Value="), "app ");
+  EXPECT_EQ(filled_command("app {Value}", "Value=-a -b"), "refused");
+  EXPECT_EQ(filled_command("app {Value}", "Value=-a -b", true), "app -a -b");
+  EXPECT_EQ(filled_command("app {Arguments}", "Arguments=-a -b"), "app -a -b");
+  const auto in_default = fill_in(find_template(packaged + "postgresql.toml").value(), "db",
+                                  {"Device=x", "Address=192.0.2.80", "Version=17", "Cluster=my db"});
+  ASSERT_FALSE(in_default);
+  EXPECT_NE(in_default.error().message.find("DataDirectoryCommand"), std::string::npos);
+}
+
+TEST(Templates, TrimPastedValues) {
+  EXPECT_EQ(filled_command("app {Value}", "Value=\u00a0x \r"), "app x");
+}
+
 }  // namespace
 }  // namespace holdfast::cli

@@ -68,6 +68,9 @@ class Outside {
   static Result<std::unique_ptr<Outside>> of_request(const std::string& note);
   // What may run on when the rest is held or ended, and the way that works; empty: nothing.
   std::string warning() const;
+  // Returns a note for the status, with its hint in parentheses, if the resource has started a workload whose
+  // tracking is unreliable. Otherwise returns an empty string.
+  std::string recommendation() const;
 
  private:
   struct Group {  // all that is in it is the resource's
@@ -173,6 +176,7 @@ class Outside {
   std::map<pid_t, uint64_t> processes_;
   std::string warning_;
   std::atomic<bool> frozen_ = false;
+  std::atomic<bool> used_systemd_run_ = false, guessed_container_ = false;
 
   const Instant young_until_;
   std::mutex executed_mutex_;

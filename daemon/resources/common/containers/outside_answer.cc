@@ -151,6 +151,7 @@ void Outside::answer_containers() {
     asked.unclear = !named && (fitting.size() > 1 || (others && asked.request.image.empty()) ||
                                (fitting.size() == 1 && asked_by_others(asked)));
     if (asked.unclear) continue;
+    if (!named && !fitting.empty()) guessed_container_ = true;
     asked.answered = fitting.size();
     asked.missed = others && fitting.empty();
     for (const auto& container : fitting) {

@@ -343,4 +343,14 @@ std::string Outside::warning() const {
   return warning_;
 }
 
+std::string Outside::recommendation() const {
+  if (used_systemd_run_)
+    return "Holdfast can miss a service that systemd-run starts (Write a unit file for the service, and run "
+           "it as a resource of type systemd-unit)";
+  if (guessed_container_)
+    return "Holdfast has guessed the owner of a container from its image and command (Start the container "
+           "with --name in a unit file, and run that as a resource of type systemd-unit)";
+  return {};
+}
+
 }  // namespace holdfast::units

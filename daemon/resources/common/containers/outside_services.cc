@@ -7,6 +7,7 @@
 namespace holdfast::units {
 
 void Outside::answer_unit(Asked& asked) {
+  used_systemd_run_ = true;
   if (asked.request.names.empty()) {
     asked.unclear = true;
     return;

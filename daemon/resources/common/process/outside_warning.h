@@ -1,9 +1,10 @@
-// Logs and publishes each new warning about untracked external workloads. Call it at every check, because a
+// Logs and publishes each new warning or note about external workloads. Call it at every check, because a
 // program can start more at any time.
 #pragma once
 
 #include <string>
 
+#include "base/published_names.h"
 #include "resources/common/containers/outside.h"
 #include "sdk/host.h"
 
@@ -15,8 +16,13 @@ class OutsideWarning {
   void start_over() {
     said_.clear();
     other_.clear();
+    note_.clear();
   }
   void tell(const sdk::Host& host, const units::Outside& outside) {
+    if (std::string note = outside.recommendation(); !note.empty() && note != note_) {
+      note_ = std::move(note);
+      host.publish((std::string(published_name::note_prefix) + "Tracking").c_str(), note_);
+    }
     const std::string warning = outside.warning();
     if (warning.empty() || warning == said_) return;
     said_ = warning;
@@ -36,7 +42,7 @@ class OutsideWarning {
     host.publish_if_set("Warning", other_ + (other_.empty() || said_.empty() ? "" : ". ") + said_);
   }
 
-  std::string said_, other_;
+  std::string said_, other_, note_;
 };
 
 }  // namespace holdfast::program
