@@ -14,6 +14,20 @@ from hfcluster import ROOT, Cluster, Node, wait_for
 
 PORT = 9091
 WS = "/usr/lib/cockpit/cockpit-ws"
+# The text of the page that is completely inside its frame.
+FIRST_SCREEN = """(frame => {
+    if (!frame?.document.querySelector("main"))
+        return "";
+    const walker = frame.document.createTreeWalker(frame.document.querySelector("main"), NodeFilter.SHOW_TEXT), range = new Range();
+    let text = "";
+    while (walker.nextNode()) {
+        range.selectNode(walker.currentNode);
+        const { bottom, right } = range.getBoundingClientRect(), parent = walker.currentNode.parentElement;
+        if (bottom <= frame.innerHeight && right <= frame.innerWidth && parent.checkVisibility() && !parent.closest(".events"))
+            text += walker.currentNode.data + " ";
+    }
+    return text.replace(/ +/g, " ");
+})(document.querySelector('iframe[name$="/holdfast"]')?.contentWindow)"""
 
 
 class Desk:
@@ -43,6 +57,10 @@ class Desk:
         if not in_shell:
             wait_for("the page is drawn", lambda: self.browser.run("document.body?.dataset.ready") == "yes", 40, 0.1)
         return self.browser
+
+    def first_screen(self) -> str:
+        """Returns the text that is visible without scrolling, except for the events. The page must be open within the shell."""
+        return self.browser.run(FIRST_SCREEN)
 
     def close(self) -> None:
         self.browser.close()

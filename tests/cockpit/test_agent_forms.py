@@ -121,7 +121,7 @@ def test_an_agent_that_hangs(two, desk, tmp_path):
 
 def test_preview_of_a_service_that_cannot_run(two, desk, pictures):
     page = desk.open()
-    page.click("Create a service…")
+    page.click("Create a group…")
     page.choose("Template", "postgresql")
     page.fill(Name="db", Address="172.31.7.80", Version="99", Device="naa.6001405a29669255cbad6c3a4a7f935e")
     page.click("Preview")

@@ -59,7 +59,7 @@ def test_create_and_delete_with_the_keyboard(two, desk):
     def tab_to(name):
         wait_for(f"Tab reaches {name}", lambda: page.focused() == name or page.press("Tab"), 20, 0)
 
-    tab_to("Create a service…")
+    tab_to("Create a group…")
     page.press("Enter")
     wait_for("the first field has the focus", lambda: page.focused().startswith("Choose a template"))
     page.press("ArrowDown")
@@ -75,7 +75,7 @@ def test_create_and_delete_with_the_keyboard(two, desk):
     page.wait_text("/bin/sleep 100000", ".preview")
     assert page.focused() == "Preview" and SECRET not in everything(page)
     assert stored(two, "groups", HOSTILE) is None
-    tab_to("Create the service")
+    tab_to("Create the group")
     page.press("Enter")
     page.wait_text(f"Created group {HOSTILE}", "#news")
     assert stored(two, "resources", f"{HOSTILE}-app")["Environment"] == [f"DB_PASSWORD={SECRET}"]
@@ -98,7 +98,7 @@ def test_create_and_delete_with_the_keyboard(two, desk):
 
 def test_every_template_has_its_form(two, desk):
     page = desk.open()
-    page.click("Create a service…")
+    page.click("Create a group…")
     templates = json.loads(desk.bus.call("/org/holdfast/Cluster1", "", "Templates")[0])
     assert sorted(template["name"] for template in templates) == sorted(path.stem for path in desk.bus.templates.glob("*.toml"))
     for template in templates:
@@ -349,7 +349,7 @@ def test_forms_at_every_size(two, desk, pictures, width, dark):
     check("edit")
     page.confirm("Cancel")
     page.click("Overview")
-    page.click("Create a service…")
+    page.click("Create a group…")
     page.choose("Template", "postgresql")
     page.fill(Name="db", Address="10.99.1.80", Version="15", Device="naa.6001405a29669255cbad6c3a4a7f935e")
     page.wait_text("disk is attached to all nodes", "dialog")

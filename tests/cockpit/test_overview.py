@@ -10,18 +10,6 @@ from hfcluster import Failure, wait_for
 
 pytestmark = pytest.mark.long
 
-# The text of the page that is completely inside its frame.
-FIRST_SCREEN = """(frame => {
-    const walker = frame.document.createTreeWalker(frame.document.querySelector("main"), NodeFilter.SHOW_TEXT), range = new Range();
-    let text = "";
-    while (walker.nextNode()) {
-        range.selectNode(walker.currentNode);
-        const { bottom, right } = range.getBoundingClientRect(), parent = walker.currentNode.parentElement;
-        if (bottom <= frame.innerHeight && right <= frame.innerWidth && parent.checkVisibility() && !parent.closest(".events"))
-            text += walker.currentNode.data + " ";
-    }
-    return text.toLowerCase();
-})(document.querySelector('iframe[name$="/holdfast"]').contentWindow)"""
 GREEN = """document.querySelector('iframe[name$="/holdfast"]').contentDocument.querySelectorAll('.summary.good, [data-key=web] .good').length"""
 
 
@@ -32,7 +20,7 @@ def test_the_first_screen_names_service_and_cause(fault, pictures):
         wait_for(f"web is {state}", lambda: state_of(desk.node) == state, 90)
 
         def names_both():
-            text = page.run(FIRST_SCREEN)
+            text = desk.first_screen().lower()
             if f"web is {state.replace('-', ' ')}" not in text or cause not in text:
                 raise Failure(text)
             return True

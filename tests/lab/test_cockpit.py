@@ -69,7 +69,7 @@ def page(cluster, tmp_path):
     try:
         browser.size(1040, 900)
         browser.open(f"http://{cluster.nodes[0].ip('front')}:{PORT}/cockpit/@localhost/holdfast/index.html")
-        browser.wait_text("Create a service", timeout=90)
+        browser.wait_text("Create a group", timeout=90)
         yield browser
     finally:
         browser.close()
@@ -82,7 +82,7 @@ def test_postgresql_in_the_browser(cluster, page):
     pictures.mkdir(parents=True, exist_ok=True)
 
     def offered_disks():
-        page.click("Create a service…")
+        page.click("Create a group…")
         page.choose("Template", "postgresql")
         page.wait_text("Unavailable disks", "dialog", 90)
         page.run("document.querySelector('.disks details').open = true")
@@ -100,7 +100,7 @@ def test_postgresql_in_the_browser(cluster, page):
     page.picture(pictures / "lab-create.png")
     page.click("Preview")
     page.wait_text(identity[DATA_LUN], ".preview", 60)
-    page.confirm("Create the service", 60)
+    page.confirm("Create the group", 60)
 
     page.click("Prepare storage… db")
     page.click("Preview")

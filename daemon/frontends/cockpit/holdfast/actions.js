@@ -138,14 +138,15 @@ function startsOn(group, forecast, target) {
 }
 
 // What can be done with a group in its present state, as [text of the button, what it does].
-export function groupActions(cluster, group, tell) {
+// A move offers `suggestedNode` first, if that node can take the group.
+export function groupActions(cluster, group, tell, suggestedNode = BEST) {
     const { name } = group;
     const begin = plan => () => new Change(cluster, plan, tell);
     const nodes = isMovable(cluster, group) ? candidateNodes(cluster, group) : [];
     const otherNodes = nodes.filter(node => node !== group.owner);
     const move = begin({
         title: `Move ${name}`,
-        targets: nodeChoices(otherNodes),
+        targets: nodeChoices(otherNodes).sort(([a], [b]) => (b === suggestedNode) - (a === suggestedNode)),
         button: target => `Move ${name}${to(target)}`,
         command: target => ["group-move", name, target, []],
         rest: () => [],

@@ -2,10 +2,11 @@
 import { answerView } from "./answer.js";
 import { actButton } from "./dialog.js";
 import { el } from "./dom.js";
+import { hintView } from "./hints.js";
 import { section, table } from "./table.js";
 import { badge } from "./words.js";
 
-function report(check) {
+function report(page, check) {
     const items = Object.keys(check.nodes[0]?.items || {});
     const rows = check.nodes.map(({ node, items: verdicts }) => ({
         key: node, cells: [node, ...items.map(item => verdicts[item] ? badge(verdicts[item]) : "not checked")],
@@ -13,7 +14,7 @@ function report(check) {
     return [
         el("p", { role: "status" }, check.sound ? "No problems found." : "The check found problems. Follow the hints below."),
         !check.sound && el("ul", { class: "findings" }, check.findings.map(it =>
-            el("li", {}, el("strong", {}, `${it.node}, ${it.item}: `), it.text, it.remedy && el("small", {}, it.remedy)))),
+            el("li", {}, el("strong", {}, `${it.node}, ${it.item}: `), it.text, it.remedy && el("small", {}, hintView(page, it.remedy))))),
         check.remarks.map(text => el("small", {}, text)),
         table("Report", ["Node", ...items], rows),
     ];
@@ -25,5 +26,5 @@ export function checkView(page) {
     return section("Cluster check",
         el("p", {}, "Checks whether every node can take over: service, release, networks, clock, quorum, disks, space, protection. The check changes nothing and takes up to a minute."),
         page.cluster.mayChange && actButton(isUnderWay ? "Checking…" : "Check now", !isUnderWay, () => page.checkAgain()),
-        answer && !isUnderWay && answerView(answer, report));
+        answer && !isUnderWay && answerView(answer, check => report(page, check)));
 }

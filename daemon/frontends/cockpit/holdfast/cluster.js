@@ -1,6 +1,6 @@
 // The cluster as this page knows it: its state, its last events, and a way to ask and to change it.
 // Speaks with org.holdfast.Cluster1 (docs/reference/api.md) as the user who is logged in.
-import { UNKNOWN_HEALTH } from "./health.js";
+import { departuresIn } from "./outages.js";
 import { errorText, isRefused } from "./words.js";
 
 const cockpit = window.cockpit;
@@ -21,6 +21,10 @@ const SLOW_MS = 4000;
 // A move of a large group sends dozens of signals. A large cluster takes long to describe, so it is asked less often.
 const PAUSE_MS = 200;
 const PAUSE_FACTOR = 3;
+
+// Replaces the health model, which holdfast-dbus did not send before 0.4.0.
+const UNKNOWN_HEALTH = { severity: "warning", services: [], problems: [],
+    summary: "The health is unknown, because holdfast-dbus is older than this page. Upgrade holdfast, then run: systemctl restart holdfast-dbus" };
 
 const wait = ms => new Promise(resolve => setTimeout(resolve, ms));
 
@@ -44,6 +48,7 @@ export class Cluster {
         this.mayChange = false;
         this.readOnlyCause = "";
         this.events = [];
+        this.departures = new Map();
         this.past = "Loading events…"; // why there are no events to show
         this.connect();
         this.followRights();
@@ -126,6 +131,7 @@ export class Cluster {
         const reading = ++this.readingsBegun;
         const status = await this.ask("Overview", "", []);
         status.health ??= UNKNOWN_HEALTH;
+        status.warning_details ??= [];
         let { groupValues, valuesVersion } = this;
         const version = `${status.epoch} ${status.quorum.last_sequence}`;
         if (status.phase === "member" && version !== valuesVersion) {
@@ -173,9 +179,11 @@ export class Cluster {
     async readEvents() {
         this.eventsTimer = null;
         try {
-            const lines = await this.call("PlainEvents", "as", [KINDS]);
-            this.addEvents(lines.split("\n").filter(Boolean).map(JSON.parse).map(({ wall_time_ms: time, kind, object, old_value: from, new_value: to, cause }) =>
-                ({ time, kind, object, from, to, cause })));
+            const lines = await this.call("PlainEvents", "as", [[...KINDS, "REGROUP"]]);
+            const events = lines.split("\n").filter(Boolean).map(JSON.parse).map(({ wall_time_ms: time, kind, object, old_value: from, new_value: to, cause }) =>
+                ({ time, kind, object, from, to, cause }));
+            this.departures = departuresIn(events);
+            this.addEvents(events);
             this.past = "No events since holdfastd started.";
         } catch (error) {
             this.past = `Cannot load the events: ${errorText(error)}`;

@@ -1,4 +1,4 @@
-// The form that creates a service. Its fields come from the parameters that the template declares.
+// The form that creates a group. Its fields come from the parameters that the template declares.
 import { Form } from "./form.js";
 import { configure } from "./properties.js";
 import { capitalized } from "./words.js";
@@ -29,9 +29,9 @@ function parameterField(parameter, valueOf) {
 }
 
 /** @param {import("./types.js").Page} page */
-export function createService(page) {
+export function createGroup(page) {
     const { cluster } = page;
-    return new Form(page, "Create a service", async form => {
+    return new Form(page, "Create a group", async form => {
         /** @type {Template[]} */
         const templates = await cluster.ask("Templates", "", []);
         /** @type {Field} */
@@ -49,7 +49,7 @@ export function createService(page) {
         const parameters = () => (chosen()?.parameters ?? []).map(parameter => parameterField(parameter, valueOf))
                 .sort((first, second) => Number(second.required) - Number(first.required));
         return {
-            button: "Create the service",
+            button: "Create the group",
             fields: () => [{ ...source, help: chosen()?.about }, name, ...parameters()],
             notes: () => ["The group stays offline, and no disk is formatted."],
             submit(isDryRun) {

@@ -51,12 +51,13 @@ function story(failover, width) {
     ];
 }
 
+// `id` can also be a group, which stands for its last failover.
 export function failoverView(page, id) {
     const told = page.answer(`failover ${id}`, "", () => page.cluster.ask("Postmortem", "s", [id]));
     const width = page.width - EDGES;
     return [
         el("p", {}, el("a", { href: "#/failovers" }, "All failovers")),
-        section(`${id.split("@")[0]}, ${timeOf(id)}`, answerView(told, failover => [
+        section(told.value ? `${told.value.group}, ${timeOf(told.value.id)}` : "Failover", answerView(told, failover => [
             el("p", {}, `From ${failover.from} to ${failover.to}: ${failover.reason}`), story(failover, width)])),
     ];
 }

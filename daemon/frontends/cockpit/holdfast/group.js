@@ -108,7 +108,7 @@ export function groupView(page, name) {
     const { cluster } = page;
     const { status } = cluster;
     const group = status.groups.find(it => it.name === name);
-    const back = el("p", {}, el("a", { href: "#/" }, "All services"));
+    const back = el("p", {}, el("a", { href: "#/" }, "All groups"));
     if (!group)
         return [back, el("p", { class: "bad message" }, status.phase === "member" ? `There is no group ${name} any more.` : `This node does not know the state of ${name}.`)];
     const resources = status.resources.filter(resource => resource.group === name);
@@ -123,7 +123,7 @@ export function groupView(page, name) {
         titleView(page, group, resources, service),
         el("div", { "data-key": "halves", class: isPair ? "halves two" : "halves" },
             section("State",
-                service && causeView(status.health, service),
+                service && causeView(page, service),
                 group.state_text === "Online" && el("p", {}, "All resources are online."),
                 restrictions(cluster, group).map(text => el("p", {}, text)),
                 answerView(why, value => [reasonView(value), placementView(value)])),

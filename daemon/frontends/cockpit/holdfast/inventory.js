@@ -2,6 +2,7 @@
 import { answerView } from "./answer.js";
 import { el } from "./dom.js";
 import { sizeText } from "./fields.js";
+import { absenceOf } from "./outages.js";
 import { section, sectionWith, table } from "./table.js";
 import { badge, count, dateAndTime, lines } from "./words.js";
 
@@ -10,17 +11,28 @@ import { badge, count, dateAndTime, lines } from "./words.js";
 /** @typedef {{identity: string, model: string, size_bytes: number, use: string, resource: string, empty: boolean, contents: string, nodes: Attachment[]}} Disk */
 /** @typedef {{disks: Disk[], nodes: string[], unchecked_nodes: {node: string, reason: string}[]}} DiskList */
 
+/**
+ * Returns the time and the cause, if the node is down.
+ * @param {import("./types.js").Cluster} cluster
+ * @param {import("./types.js").Node} node
+ */
+export function absenceView(cluster, node) {
+    const absence = absenceOf(cluster, node);
+    return absence && el("div", {}, absence.since, el("small", {}, absence.cause));
+}
+
 /** @param {Page} page */
-export function nodesView({ cluster: { status } }) {
+export function nodesView({ cluster }) {
+    const { status } = cluster;
     const rows = status.nodes.map(node => ({
         key: node.name,
         cells: [node.name,
             el("div", {}, badge(node.state_text), node.maintenance_until_ms > 0 && el("small", {}, `In maintenance until ${dateAndTime(node.maintenance_until_ms)}`)),
             lines(node.addresses), node.software, node.protection,
-            lines([...node["obstacles"].map(({ resource, why }) => resource ? `${resource}: ${why}` : why),
-                ...node.connectivity_problems.map(({ groups, why }) => groups.length > 0 ? `${groups.join(", ")}: ${why}` : why)])],
+            lines([absenceView(cluster, node), ...node["obstacles"].map(({ resource, why }) => resource ? `${resource}: ${why}` : why),
+                ...node.connectivity_problems.map(({ groups, why }) => groups.length > 0 ? `${groups.join(", ")}: ${why}` : why)].filter(Boolean))],
     }));
-    return section("Nodes", rows.length > 0 ? table("Nodes", ["Node", "State", "Addresses", "Release", "Protection", "Problems"], rows)
+    return section("Nodes", rows.length > 0 ? table("Nodes", ["Node", "State", "Addresses", "Release", "Protection", "Details"], rows)
         : el("p", {}, "The nodes are unknown until this node has joined the cluster."));
 }
 

@@ -65,6 +65,11 @@ class Page {
         return "#/" + path.map(encodeURIComponent).join("/");
     }
 
+    // Returns the name of a view in the menu, or "" if this user does not have the view.
+    viewName(place) {
+        return this.cluster.mayChange || !FOR_ADMINISTRATORS.includes(place) ? PLACES.find(([other]) => other === place)[1] : "";
+    }
+
     go() {
         this.path = this.readPath();
         this.memory = {};
@@ -143,7 +148,7 @@ class Page {
             mayChange && el("button", { type: "button", onclick: toggleMaintenance }, "Cluster maintenance…"),
             mayChange && el("button", { type: "button", onclick: () => editProperties(this, { kind: "cluster", name: "" }) }, "Cluster properties…"));
         const here = PLACES.some(([place]) => place === this.path[0]) ? this.path[0] : "";
-        show(at("places"), PLACES.filter(([place]) => mayChange || !FOR_ADMINISTRATORS.includes(place)).map(([place, name]) =>
+        show(at("places"), PLACES.filter(([place]) => this.viewName(place)).map(([place, name]) =>
             el("a", { href: this.link(place), "aria-current": place === here && "page" }, name)));
         show(at("trouble"), this.doubts());
         document.body.classList.toggle("old", !!trouble);

@@ -12,7 +12,7 @@ const mebibytes = bytes => `${(bytes / 1048576).toFixed(1)} MiB`;
 
 function facts(quorum) {
     const all = {
-        "Held by": quorum.owner_name,
+        Owner: quorum.owner_name,
         "Survives": quorum.survives,
         "Device": quorum.witnesses.length === 0 && (quorum.device || quorum.kind),
         Epoch: String(quorum.epoch),

@@ -9,6 +9,8 @@
  * @property {string[]} resources
  * @property {boolean} parallel
  * @property {string} instance_of
+ * @property {string} owner_cause
+ * @property {number} reason_time_ms
  */
 
 /**
@@ -24,22 +26,33 @@
 
 /**
  * @typedef {{id: number, name: string, state: number, state_text: string, addresses: string[], software: string, protection: string,
- *     maintenance_until_ms: number, "obstacles": {resource: string, why: string}[], connectivity_problems: {groups: string[], why: string}[]}} Node
+ *     heartbeat_age_ms: number, maintenance_until_ms: number, "obstacles": {resource: string, why: string}[],
+ *     connectivity_problems: {groups: string[], why: string}[]}} Node
  */
+
+/** @typedef {{name: string, state: string, state_text: string, severity: string, cause: string, next: string}} Service */
+/** @typedef {{severity: string, code: string, text: string, next: string, details: string[], services: string[]}} Problem */
+/** @typedef {{time: number, cause: string}} Departure When a node left the cluster. The cause is empty if it is unknown. */
 
 /**
  * @typedef {object} Status
+ * @property {string} phase
  * @property {string} node_name
  * @property {number} functional_level
  * @property {Node[]} nodes
  * @property {{name: string, state: string, local_address: string, reachable_nodes: number[]}[]} networks
  * @property {Group[]} groups
  * @property {Resource[]} resources
+ * @property {{code: string, text: string, node: string}[]} warning_details
+ * @property {{severity: string, summary: string, services: Service[], problems: Problem[]}} health
  */
 
 /**
  * @typedef {object} Cluster
  * @property {Status} status
+ * @property {Date} seen When the status was read.
+ * @property {boolean} mayChange
+ * @property {Map<string, Departure>} departures By the name of the node.
  * @property {unknown} trouble Why the status is outdated, or null.
  * @property {Map<string, Record<string, {v: any}>>} groupValues The database values of each group.
  * @property {(method: string, signature: string, args: unknown[]) => Promise<any>} ask
@@ -49,6 +62,8 @@
 /**
  * @typedef {object} Page
  * @property {Cluster} cluster
+ * @property {string[]} path The current view.
+ * @property {(place: string) => string} viewName
  * @property {(...path: string[]) => string} link
  * @property {(kind: string, text: string) => void} tell
  * @property {(path: string[], text: string) => void} visit

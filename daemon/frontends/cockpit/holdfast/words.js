@@ -14,6 +14,11 @@ export function clock(ms) {
     return `${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}`;
 }
 
+// The time of day, with the date unless it is today.
+export function shortTime(ms) {
+    return new Date(ms).toDateString() === new Date().toDateString() ? clock(ms) : dateAndTime(ms);
+}
+
 export function duration(us) {
     if (us < 1e6)
         return `${Math.round(us / 1000)} ms`;
@@ -35,6 +40,12 @@ export function spaceText({ size_bytes, free_bytes, inodes, free_inodes }) {
 
 export function count(number, one, many = one + "s") {
     return `${number} ${number === 1 ? one : many}`;
+}
+
+// Returns "a", "a and b" or "a, b, c and 2 more", as the summary of the health does.
+export function someNames(names) {
+    const shown = names.length > 4 ? [...names.slice(0, 3), `${names.length - 3} more`] : names;
+    return shown.length < 2 ? shown.join("") : `${shown.slice(0, -1).join(", ")} and ${shown.at(-1)}`;
 }
 
 // Replaces a secret in the answers of the cluster. This page hides secrets from administrators too.
