@@ -378,10 +378,9 @@ Result<NodeConfig> load_node_config(const std::string& path) {
   const auto text = read_text(path);
   if (text) return parse_node_config(*text, path);
   if (text.error().code != ErrorCode::not_found) return fail(text.error());
-  return fail(
-      ErrorCode::not_found,
-      fmt::format("This host is not a cluster node: the configuration file {} does not exist", path), 0,
-      "Create a cluster with 'holdfast cluster create', or join a cluster with: holdfast cluster join TOKEN");
+  return fail(ErrorCode::not_found,
+              fmt::format("This host is not a cluster node: the configuration file {} does not exist", path),
+              0, "Create a cluster, or add this host to a cluster, with: holdfast setup HOST HOST...");
 }
 
 }  // namespace holdfast

@@ -201,4 +201,4 @@ def test_an_alert_states_the_outage_that_a_client_sees(web):
 def test_a_host_without_a_cluster_says_so(tmp_path):
     result = subprocess.run([BUILD / "bin/holdfast", "--config", tmp_path / "missing.toml", "status"], capture_output=True, text=True, check=False)
     assert result.returncode == 3
-    assert "holdfast cluster create" in result.stderr and "holdfast cluster join" in result.stderr
+    assert "holdfast setup HOST" in result.stderr

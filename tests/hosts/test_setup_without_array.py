@@ -1,4 +1,7 @@
 """`holdfast setup` on hosts that share no disk."""
+import shutil
+
+import host_image
 import pytest
 from hosts import HEARTBEAT_TIMEOUT_MS, Site
 from support import wait_for
@@ -46,3 +49,31 @@ def test_a_repeat_continues_after_an_expired_token():
         site.await_witnesses()
         assert len(n1.status()["quorum"]["witnesses"]) == 3
         assert "Nothing was changed" in n1.sh(f"{SETUP} --yes --witness {token}")
+
+
+def test_setup_installs_holdfast_only_from_a_given_package():
+    with Site(3, cluster=False) as site:
+        token = start_witness(site)
+        n1, n2 = site.nodes
+        n2.sh("dpkg --purge holdfast && : >/etc/apt/sources.list")
+        shutil.copyfile(host_image.package(), site.shared / "holdfast 1.deb")
+        setup = f"{SETUP} --yes --witness {token}"
+        for options, cause in (("", "--package FILE"), ("--package '/mnt/holdfast 1.deb' --set HeartbeatTimeout=2s", "HeartbeatTimeoutMs")):
+            refused = n1.run(f"{setup} {options}")
+            assert refused.returncode != 0 and cause in refused.stderr, refused.stderr
+        assert "install Holdfast" in n1.run(f"{setup} --package /etc/hostname").stderr
+        assert "Nothing was changed" in n1.sh(f"{setup} --package '/mnt/holdfast 1.deb' --dry-run")
+        assert n2.run("command -v holdfast || ls /var/tmp/tmp.*").returncode != 0
+        assert "runs on n1, n2" in n1.sh(f"{setup} --package '/mnt/holdfast 1.deb'")
+        assert n2.status()["phase"] == "member"
+
+
+def test_the_status_names_the_unit_that_delays_holdfastd():
+    with Site(1) as site:
+        (node,) = site.nodes
+        node.write("/etc/systemd/system/open-iscsi.service", "[Service]\nType=oneshot\nExecStart=/bin/sleep infinity\n")
+        node.sh("systemctl stop holdfastd; systemctl daemon-reload; systemctl start --no-block open-iscsi holdfastd")
+        waiting = node.run("holdfast status")
+        assert waiting.returncode == 3 and "open-iscsi.service waits for the array" in waiting.stderr, waiting.stderr
+        node.sh("systemctl stop open-iscsi")
+        wait_for("holdfastd starts", lambda: node.status()["phase"] == "member", 60)

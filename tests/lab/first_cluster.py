@@ -10,12 +10,13 @@ ADDRESS = "10.77.1.80"
 UNIT = f"postgresql@{config.POSTGRESQL}-main"
 
 
-def follow_first_cluster(lab):
+def follow_first_cluster(lab, has_packages=True):
     """Leaves the group online on n1, and returns the reader."""
-    prepare_servers(lab, lab.nodes)
-    reader = Reader(lab)
+    if has_packages:
+        prepare_servers(lab, lab.nodes)
+    reader = Reader(lab, has_packages)
     reader.follow("postgresql.md", "Prepare the nodes")
-    for section in (PINGS, *SECTIONS):
+    for section in (SECTIONS[0], PINGS, SECTIONS[1]):
         reader.follow(GUIDE, section)
     check_cluster(lab, ["n1", "n2"])
     return reader

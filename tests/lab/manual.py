@@ -12,7 +12,7 @@ SLOW_SSH = "--ssh ConnectTimeout=120"
 SLOW_SETUP = f"{SLOW_SSH} --set HeartbeatTimeoutMs=8000 --set HeartbeatIntervalMs=250 --set UpdateTimeoutMs=30000"
 #: These commands run on a terminal. A guide shows each answer after its question, or else the answer is y.
 ASKING = ("holdfast setup", "holdfast group create", "holdfast group prepare")
-QUESTION = re.compile(r"(\(--[a-z-]+\): |\[y/N\] )")
+QUESTION = re.compile(r"(\(--[a-z-]+\): |\[y/N\] |press Enter: ?)")
 POWER_CUT = "echo o >/proc/sysrq-trigger"
 #: A reader repeats these commands until they show the result.
 POLLED = ("holdfast node list", "holdfast group list", "holdfast cluster check", "lsblk")
@@ -62,8 +62,10 @@ def on_terminal(node, command, answers):
 
 
 class Reader:
-    def __init__(self, lab):
-        self.lab = lab
+    """With `has_packages`, the nodes have all packages, so setup skips its plan for them."""
+
+    def __init__(self, lab, has_packages=True):
+        self.lab, self.has_packages = lab, has_packages
         self.token = ""
 
     def follow(self, page, section=""):
@@ -108,9 +110,14 @@ class Reader:
     def type(self, node, command, expected):
         if command.startswith("holdfast setup"):
             command += " " + SLOW_SETUP
+            if self.has_packages:
+                command = re.sub(r" --package \S+", "", command)
+                expected = re.sub(r"These steps install packages.*press Enter:\n", "", "\n".join(expected), flags=re.DOTALL).splitlines()
+            else:
+                command = "cd /root && " + command
         if "--move-data" in command:
             command += f" {SLOW_SSH} --wait 600"
-        if command.startswith(ASKING) and "--yes" not in command:
+        if command.removeprefix("cd /root && ").startswith(ASKING) and "--yes" not in command:
             output = on_terminal(node, command, [QUESTION.split(line)[-1] for line in expected if QUESTION.search(line)] or ["y", "y"])
         else:
             output = node.check("exec 2>&1; " + command.replace("-T TARGET", f"-T {self.lab.storage.iqn}").replace("TOKEN", self.token), timeout=300)

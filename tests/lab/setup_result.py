@@ -27,5 +27,5 @@ def check_cluster(lab, names):
         assert node.check(f"iscsiadm -m node -T {lab.storage.iqn}").count("node.startup = automatic") == 2
         assert [line.split()[3] for line in node.check("iscsiadm -m session").splitlines()] == [lab.storage.iqn] * 2
         node.wait("multipath has all paths", "test $(multipathd show maps raw format %N | grep -cx 2) = 2", 300, 5)
-        maps = node.check("multipathd show maps raw format '%w %N'", timeout=120)
-        assert sorted(line.split() for line in maps.splitlines()) == sorted([f"3{lun.naa}", "2"] for lun in lab.storage.luns[:2])
+        maps = node.check("multipathd show maps raw format '%w %N %Q'", timeout=120)
+        assert sorted(line.split() for line in maps.splitlines()) == sorted([f"3{lun.naa}", "2", "on"] for lun in lab.storage.luns[:2])

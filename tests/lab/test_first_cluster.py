@@ -1,14 +1,37 @@
 """Follows the first-cluster guide, and then cuts the power while a client writes through the virtual IP."""
 import re
 
+import pytest
 from first_cluster import GUIDE, MACHINES, SECTIONS, follow_first_cluster
-from holdfast_lab import config
+from holdfast_lab import config, kernel_update, servers
 from manual import QUESTION, steps
 from setup_result import check_cluster
 
-LAB = MACHINES
+LAB = {**MACHINES, "product": None}
+STORAGE_TOOLS = ("open-iscsi", "multipath-tools")
 PSQL = f"PGPASSWORD=secret PGCONNECT_TIMEOUT=10 timeout 60 /usr/lib/postgresql/{config.POSTGRESQL}/bin/psql -h 10.77.1.80 -U app -Atc"
 WRITER = f'n=0; while sleep 1; do n=$((n + 1)); {PSQL} "INSERT INTO rows VALUES ($n)" && echo $n >>/root/committed; done'
+
+
+@pytest.fixture(scope="module")
+def start_lab():
+    def start(lab):
+        for node in lab.nodes:
+            kernel_update.attach_repository(node, ("--reinstall", *STORAGE_TOOLS), lab.state_dir)
+        lab.start()
+
+    return start
+
+
+def prepare_bare_servers(lab, deb):
+    """Only n1 gets Holdfast. The module is built outside, because DKMS takes minutes under emulation."""
+    servers.allow_ssh(lab)
+    servers.install_module(lab)
+    lab.each(kernel_update.use_repository)
+    lab.each(lambda node: node.check(f"dpkg --remove dkms {' '.join(STORAGE_TOOLS)}", timeout=600))
+    _, install, _ = next(steps(GUIDE, "Before you begin"))
+    lab.nodes[0].put(f"/root/{deb.name}", deb, timeout=300)
+    lab.nodes[0].check(f"cd /root && {install}", timeout=900)
 
 
 def test_the_guide_has_at_most_five_commands_and_no_whole_wwn():
@@ -24,9 +47,10 @@ def wait_for_commits(client):
     client.wait("five more rows are committed", f"test $(wc -l </root/committed) -ge {before + 5}", 600, 3)
 
 
-def test_a_client_writes_across_a_power_cut(lab):
+def test_a_client_writes_across_a_power_cut(lab, deb):
     n1, n2 = lab.nodes
-    reader = follow_first_cluster(lab)
+    prepare_bare_servers(lab, deb)
+    reader = follow_first_cluster(lab, has_packages=False)
 
     n2.check(f"{PSQL} 'CREATE TABLE rows (number int)' && touch /root/committed", timeout=120)
     n2.put("/root/writer", WRITER)

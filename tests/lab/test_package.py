@@ -104,7 +104,7 @@ def test_dkms_builds_and_signs_the_module(deb, tmp_path):
     done = subprocess.run(["unshare", "--mount", "sh", "-ec", """
       mount -t tmpfs none /var/lib/dkms; mkdir /var/lib/dkms/tree
       mount -t tmpfs none /etc/dkms/framework.conf.d; echo "sign_file=$4" > /etc/dkms/framework.conf.d/test.conf
-      dkms build holdfast/0.4.0 -k $1 --kernelsourcedir $2 --sourcetree $3/usr/src --dkmstree /var/lib/dkms/tree
+      dkms build holdfast/0.5.0 -k $1 --kernelsourcedir $2 --sourcetree $3/usr/src --dkmstree /var/lib/dkms/tree
       modinfo -F signer $(find /var/lib/dkms/tree -name 'holdfast.ko*')""", "sh", version, str(headers), str(tmp_path), str(sign_file)],
                           stdin=subprocess.DEVNULL, capture_output=True, text=True)  # fmt: skip
     assert done.returncode == 0 and "DKMS" in done.stdout.splitlines()[-1], done
@@ -112,7 +112,7 @@ def test_dkms_builds_and_signs_the_module(deb, tmp_path):
 
 def test_installs_on_a_bare_machine(installed):
     node = installed[0]
-    assert "cluster" in node.check("holdfast --help") and "holdfast 0.4.0" in node.check("dpkg-query -W -f '${Package} ${Version}' holdfast")
+    assert "cluster" in node.check("holdfast --help") and "holdfast 0.5.0" in node.check("dpkg-query -W -f '${Package} ${Version}' holdfast")
     assert node.check("holdfast version").strip()
     assert node.check("getent group holdfast-admin")
     verified = node.run("systemd-analyze verify --man=no holdfastd.service", timeout=60)

@@ -37,7 +37,7 @@ def cluster(lab, tmp_path, figures):
         remove_faults(lab)
         made.shorten_pings()
         return made
-    follow_first_cluster(lab).follow("storage.md", "Pauses of the array")
+    follow_first_cluster(lab)
     # Only the load of the setup needs the longer timeouts, which would prolong every failover.
     made.holdfast(lab.nodes[0], f"cluster set HeartbeatTimeoutMs={made.timeout_ms} UpdateTimeoutMs=15000")
     admit_client(lab, lab.nodes[0])

@@ -7,7 +7,7 @@ PACKAGES_BUILD=(build-essential cmake ninja-build ccache pkg-config libasio-dev 
   libexpected-dev libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libarchive-dev libblkid-dev libmount-dev libfmt-dev)
 PACKAGES_BUILD_TESTS=(libgtest-dev libgmock-dev libboost-context-dev mold python3)
 PACKAGES_LAB=(qemu-system-x86 qemu-block-extra qemu-utils libfaketime mmdebstrap squashfs-tools busybox-static cpio xz-utils kmod python3 iproute2 nftables
-  e2fsprogs procps)
+  e2fsprogs procps ovmf mtools)
 PACKAGES_UNIT=(dbus dbus-user-session iproute2 nftables iputils-ping iputils-arping tgt sg3-utils e2fsprogs xfsprogs fdisk procps openssl
   bind9 bind9-dnsutils curl zstd acl)
 PACKAGES_END_TO_END=(python3-pytest python3-pytest-xdist polkitd stress-ng time krb5-kdc krb5-admin-server snmp python3-aiosmtpd tmux ansible-core

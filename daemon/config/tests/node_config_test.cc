@@ -249,7 +249,7 @@ TEST(NodeConfig, SavesAtomicallyForRootOnly) {
   auto gone = load_node_config(path);
   ASSERT_FALSE(gone);
   EXPECT_EQ(gone.error().code, ErrorCode::not_found);
-  EXPECT_NE(gone.error().hint.find("cluster create"), std::string::npos);
+  EXPECT_NE(gone.error().hint.find("holdfast setup"), std::string::npos);
   rmdir(dir);
 }
 

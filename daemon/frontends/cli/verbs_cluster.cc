@@ -40,6 +40,10 @@ void add_setup_verb(CLI::App* root, Registry& r) {
        "Add this disk to multipath. The fencing test uses the first empty data disk");
   list("--set", o->properties, "NAME=VALUE", "Set a property of a new cluster before the second node joins");
   list("--ssh", o->ssh, "NAME=VALUE", "Set an option of ssh_config(5), such as Port=2222");
+  v->add_option("--package", o->package,
+                "Copy this package of Holdfast to the hosts that lack it, and install it")
+      ->option_text("FILE");
+  v->add_flag("--install", o->install, "Install missing storage and build packages, also with --yes");
   v->add_flag("--no-watchdog", o->no_watchdog, "Do not configure a watchdog");
   v->add_flag("--no-fencing-test", o->no_fencing_test, "Skip the fencing test, which needs an empty disk");
   v->add_flag("--force", o->force, "Accept a quorum disk that cannot fail over safely");

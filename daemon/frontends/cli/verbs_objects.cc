@@ -160,7 +160,9 @@ void add_group_verbs(CLI::App* root, Registry& r) {
   v->add_option("--template", o->from_template,
                 "Create the resources of this template. Give its parameters as properties")
       ->option_text("NAME");
-  v->add_flag("--force", o->force, "Accept a value that looks mistyped, or a disk that cannot fail over safely")->needs("--template");
+  v->add_flag("--force", o->force,
+              "Accept a value that looks mistyped, or a disk that cannot fail over safely")
+      ->needs("--template");
   add_properties(v, o, false);
   v = change(r, group, "delete", "Delete a group that is offline",
              "  holdfast group offline web && holdfast group delete web --force", &o, group_delete);
@@ -220,8 +222,9 @@ void add_resource_verbs(CLI::App* root, Registry& r) {
       &o, resource_create);
   v->add_option("--group", o->group, "Add the resource to this group")->required();
   v->add_option("--type", o->type, "The resource type, such as filesystem or ip-address")->required();
-  v->add_flag("--force", o->force,
-              "Accept an unknown resource type, a value that looks mistyped, or a disk that cannot fail over safely");
+  v->add_flag(
+      "--force", o->force,
+      "Accept an unknown resource type, a value that looks mistyped, or a disk that cannot fail over safely");
   add_properties(v, o, false);
   v = change(r, resource, "delete", "Delete a resource that is offline",
              "  holdfast resource offline web-app && holdfast resource delete web-app", &o, resource_delete);
@@ -231,7 +234,8 @@ void add_resource_verbs(CLI::App* root, Registry& r) {
              "set web-fs MountOptions=noatime    takes effect at the next start",
              &o, resource_set);
   v->add_flag("--force", o->force,
-              "Accept a value that looks mistyped, or a disk that a running mirror uses or that cannot fail over safely");
+              "Accept a value that looks mistyped, or a disk that a running mirror uses or that cannot fail "
+              "over safely");
   v->add_flag("--dry-run", o->dry_run, "Validate the change and show its effects, but do not make it");
   add_properties(v, o, true);
   v = change(r, resource, "online", "Start a resource and its dependencies",

@@ -129,7 +129,8 @@ constexpr auto finding_kinds = std::to_array<ProblemKind>({
      "If this lasts, run on another node: holdfast cluster check"},
     {finding::old_monitor, Severity::note, "A node still runs a resource monitor of an earlier release."},
     {finding::resource_note, Severity::note,
-     "A service runs a replaced program or is hard to track, a standby has another minor version or no LUN reset, or a check "
+     "A service runs a replaced program or is hard to track, a standby has another minor version or no LUN "
+     "reset, or a check "
      "cannot run.",
      ""},
     {finding::service_blocked, Severity::critical, "A resource is suspended, or its disk does not answer."},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iostream>
 #include <nlohmann/json.hpp>
+#include <sstream>
 
 #include "base/text/pasted.h"
 #include "holdfast/elsewhere.h"
@@ -89,6 +90,33 @@ Result<client::Client> connect_here(const Context& context) {
   return client::Client::connect(socket_here(context), service_timeout, context.program);
 }
 
+// Returns the cause while systemd has queued the start of the local holdfastd behind other units.
+std::optional<Error> wait_at_boot(const Context& context) {
+  if (!context.socket.empty() || !context.node.empty() || context.config_path != default_config_path ||
+      !context.environment.has_systemd || !context.environment.has_systemd())
+    return std::nullopt;
+  const auto jobs =
+      context.environment.run({"systemctl", "list-jobs", "--no-legend", "--full"}, Duration::seconds(3));
+  bool is_queued = false;
+  std::vector<std::string> running;
+  std::istringstream words(jobs.exit_code == 0 ? jobs.output : "");
+  for (std::string number, unit, type, state; words >> number >> unit >> type >> state;) {
+    is_queued = is_queued || (unit == "holdfastd.service" && type == "start" && state == "waiting");
+    if (state == "running") running.push_back(unit);
+  }
+  if (!is_queued) return std::nullopt;
+  for (const auto& unit : running)
+    if (is_in(unit, core::Names{"open-iscsi.service", "iscsi.service", "nvmf-autoconnect.service"}))
+      return Error{ErrorCode::unreachable, 0,
+                   fmt::format("holdfastd has not started yet: {} waits for the array", unit),
+                   "Check the array and its network. holdfastd starts when that unit finishes or gives up, "
+                   "and repeats the logins"};
+  return Error{ErrorCode::unreachable, 0,
+               with_reason("holdfastd has not started yet",
+                           running.empty() ? "" : "systemd waits for " + join(running)),
+               "Show the progress of the boot with: systemctl list-jobs"};
+}
+
 void say_who_answers(Context& context, const std::string& node, const std::string& why) {
   if (std::exchange(context.answered_elsewhere, node) == node) return;
   const std::string text = fmt::format("The local holdfastd is unavailable; using node {}: {}", node, why);
@@ -107,7 +135,7 @@ Result<client::Client> connect(Context& context, Whom whom) {
   std::string why;
   auto client = client::connect_anywhere(wish, service_timeout, context.program, &why);
   if (client && context.node.empty() && !client->node().empty())
-    say_who_answers(context, client->node(), why);
+    say_who_answers(context, client->node(), wait_at_boot(context).value_or(Error{.message = why}).message);
   return client;
 }
 
@@ -136,12 +164,12 @@ int report_service(Context& context, const Error& error) {
   if (!config && config.error().code == ErrorCode::invalid_argument)
     return report(context, config.error(), exit_unreachable);
   if (!config && config.error().code == ErrorCode::not_found && context.socket.empty())
-    return report(
-        context,
-        {error.code, 0,
-         fmt::format("This host is not part of a cluster: {} does not exist", context.config_path),
-         "Create a cluster with 'holdfast cluster create', or join one with 'holdfast cluster join'"},
-        exit_unreachable);
+    return report(context,
+                  {error.code, 0,
+                   fmt::format("This host is not part of a cluster: {} does not exist", context.config_path),
+                   "Create a cluster, or add this host to a cluster, with: holdfast setup HOST HOST..."},
+                  exit_unreachable);
+  if (const auto waiting = wait_at_boot(context)) return report(context, *waiting, exit_unreachable);
   return report(context, error, exit_unreachable);
 }
 

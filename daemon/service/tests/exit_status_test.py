@@ -50,7 +50,7 @@ class ExitStatus(unittest.TestCase):
         self.ends_with_config(CONFIGURATION, "levle", self.config.replace("\nlevel =", "\nlevle ="))
 
     def test_no_configuration(self) -> None:
-        self.ends(MISSING, "cluster create", "--config", str(self.folder / "holdfast.toml"))
+        self.ends(MISSING, "holdfast setup", "--config", str(self.folder / "holdfast.toml"))
 
     def test_no_certificates(self) -> None:
         self.ends_with_config(MISSING, "authority.pem", self.config)

@@ -91,8 +91,8 @@ int group_from_template(Context& c, const ChangeOptions& o) {
   });
   if (exit_code == exit_ok && !c.json && prepare::has_steps(*from)) {
     c.out << fmt::format(
-        "  next: On the node that has the data, run: holdfast group prepare {} --move-data\n",
-        shell_word(in_one_line(o.object)));
+        "  next: On the node that has the data, run: holdfast group prepare {} --move-data{}\n",
+        shell_word(in_one_line(o.object)), prepare::admits_clients(*from) ? " Clients=SUBNET" : "");
     return exit_ok;
   }
   if (exit_code == exit_ok && !c.json && has_disk)

@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "base/io/file_io.h"
+#include "base/io/read_file.h"
 #include "base/io/user_file.h"
 #include "base/strings.h"
 #include "base/text/shell_word.h"
@@ -63,6 +64,11 @@ Result<StepReport> report_of(const ops::ProgramResult& result, const std::string
 bool has_steps(const ops::Template& source) {
   std::error_code missing;
   return std::filesystem::exists(steps_file(source, source.name), missing);
+}
+
+bool admits_clients(const ops::Template& source) {
+  return read_file(steps_file(source, source.name)).value_or("").find("\nadmit_clients()") !=
+         std::string::npos;
 }
 
 Status Steps::load() {

@@ -25,6 +25,8 @@ struct Service {
 using StepReport = std::map<std::string, std::string>;
 
 bool has_steps(const ops::Template& source);
+// True if the steps let the subnet of Clients= log in.
+bool admits_clients(const ops::Template& source);
 
 class Steps {
  public:

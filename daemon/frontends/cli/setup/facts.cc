@@ -19,6 +19,8 @@ using ops::Json;
 constexpr const char* host_script = R"sh(
 setting() { sed -n "/^\[$1\]/,/^\[/s/^ *$2 *= *[\"']\([^\"']*\).*/\1/p" "$config"; }
 cat /proc/sys/kernel/random/boot_id; fact boot_id
+uname -r; fact kernel
+for program in holdfast iscsiadm multipath; do command -v $program; fact has_$program; done
 if [ -e "$config" ]; then
   setting cluster id; fact cluster_id
   setting node name; fact node_name
@@ -43,6 +45,7 @@ grep -x active /sys/class/watchdog/watchdog0/state ||
 fact watchdog_busy
 if systemctl -q is-active multipathd; then
   fact multipath_active
+  multipathd show maps raw format '%Q %w' | sed -n 's/^on //p'; fact queueing
 else
   multipath -t | grep 'find_multipaths.*strict'; fact multipath_strict
 fi
@@ -70,6 +73,9 @@ iscsiadm -m session | cut -d' ' -f3,4; fact sessions
 holdfast --json disk list --local; fact disks
 holdfast --json host check; fact host
 )sh";
+
+// Precedes the output of the discovery at each portal.
+constexpr std::string_view portal_mark = "@portal ";
 
 struct Fact {
   std::string text;
@@ -108,8 +114,14 @@ Iscsi parse_iscsi(Facts& facts) {
   if (const Fact& listed = facts["iscsi"]; !listed.ok() && listed.status != no_records)
     iscsi.error = with_reason("iscsiadm failed", listed.text);
   if (const Fact& found = facts["discovery"]; found.status > 0)
-    iscsi.discovery_error = with_reason("the discovery failed", ops::cut(found.text, 300));
+    iscsi.discovery_error = with_reason("the discovery failed",
+                                        ops::cut(found.text.substr(found.text.rfind(portal_mark) + 1), 300));
   iscsi.offered = parse_paths(facts["discovery"].text);
+  std::string portal;
+  for (const auto& line : split(facts["discovery"].text, '\n')) {
+    if (line.starts_with(portal_mark)) portal = line.substr(portal_mark.size());
+    for (const auto& [path, tag] : parse_paths(line)) iscsi.discovered[{path.target, portal}] = "";
+  }
   iscsi.sessions = parse_paths(facts["sessions"].text);
   std::map<std::string, std::string> record;
   for (const auto& line : split(facts["records"].text, '\n')) {
@@ -173,6 +185,11 @@ void parse_status(const Json& status, Facts& facts, Host* host) {
 
 void parse_system(Facts& facts, Host* host) {
   host->boot_id = facts["boot_id"].text;
+  host->kernel = facts["kernel"].text;
+  host->has_holdfast = facts["has_holdfast"].status <= 0;
+  host->has_iscsiadm = facts["has_iscsiadm"].ok();
+  host->has_multipath = facts["has_multipath"].ok();
+  for (const auto& wwid : split(facts["queueing"].text, '\n')) host->queueing_maps.insert(wwid);
   host->cluster_id = facts["cluster_id"].text;
   host->node_name = facts["node_name"].text;
   host->watchdog = facts["watchdog"].text;
@@ -208,8 +225,9 @@ std::string facts_script(const std::vector<std::string>& portals) {
   // Unlike "discovery", the mode "discoverydb" keeps an existing discovery record.
   for (const auto& portal : portals)
     script += fmt::format(
-        "timeout -v 60 iscsiadm -m discoverydb -t sendtargets -p {} --discover -o nonpersistent 2>&1 && ",
-        shell_word(portal));
+        "echo {1}{0} && timeout -v 60 iscsiadm -m discoverydb -t sendtargets -p {0} --discover -o "
+        "nonpersistent 2>&1 && ",
+        shell_word(portal), portal_mark);
   return script + "true; fact discovery" + host_script;
 }
 
@@ -218,6 +236,7 @@ Result<Host> parse_facts(const std::string& name, const std::string& output) {
   Host host;
   host.name = name;
   parse_system(facts, &host);
+  if (!host.has_holdfast) return host;
   const auto unreadable = [&](const char* command) {
     return fail(
         ErrorCode::version, fmt::format("Cannot inspect {}: '{}' gave no result", name, command), 0,

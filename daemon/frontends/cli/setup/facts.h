@@ -28,6 +28,7 @@ struct Iscsi {
   std::string error;  // Why the records cannot be listed.
   std::string discovery_error;
   IscsiPaths offered, sessions;
+  IscsiPaths discovered;              // Each target with the given portals that have named it.
   std::map<IscsiPath, bool> records;  // True if the host logs in at boot.
 };
 
@@ -53,7 +54,9 @@ struct Cluster {
 };
 
 struct Host : ops::CheckedHost {
-  std::string boot_id;
+  std::string boot_id, kernel;
+  bool has_holdfast = true;  // Without Holdfast, the host has no `facts` and no `disks`.
+  bool has_iscsiadm = true, has_multipath = true;
   std::string cluster_id, node_name, watchdog;  // From holdfast.toml.
   std::string pending_quorum;                   // The device of an interrupted `cluster create`.
   std::optional<Cluster> cluster;               // Set while the host is a member.
@@ -67,6 +70,7 @@ struct Host : ops::CheckedHost {
   std::map<std::string, std::string> closed_zones;  // Maps interfaces to firewalld zones without the service.
   std::vector<std::string> other_firewalls;         // "ufw", "nft" or "iptables", if it has no rule for us.
   std::vector<std::string> dynamic_addresses;
+  std::set<std::string> queueing_maps;  // The WWIDs of the multipath maps that hold writes without a limit.
   Iscsi iscsi;
   Disks disks;
 

@@ -102,9 +102,10 @@ void plan_firewall(const Host& host, const Addresses& addresses, Plan* plan) {
     if (own == nullptr) continue;
     if (host.closed_zones.contains(own->interface)) zones.insert(host.closed_zones.at(own->interface));
     for (const auto& firewall : host.other_firewalls)
-      plan->notes.push_back(fmt::format("{} has a firewall ({}). Allow the input from network '{}' with: {}",
-                                        host.name, firewall, network,
-                                        firewall_rule(firewall, fmt::format("{}/{}", address, own->prefix))));
+      plan->notes.push_back(fmt::format(
+          "{} has a firewall ({}). {}Allow the input from network '{}' with: {}", host.name, firewall,
+          firewall == "ufw" ? "" : "Save the following rule, or the next boot loses it. ", network,
+          firewall_rule(firewall, fmt::format("{}/{}", address, own->prefix))));
   }
   // The administrator of a working cluster may have limited the ports to some sources.
   if (host.cluster && host.cluster->nodes.size() > 1) {

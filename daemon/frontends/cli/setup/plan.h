@@ -14,6 +14,7 @@ struct Step {
     prints_token,
     reads_token,  // Standard input has the last token.
     reads_witness_token,
+    reads_package,  // Standard input has the file of --package.
   };
   std::string host;
   std::string purpose;  // Completes "Cannot …".
@@ -28,6 +29,8 @@ struct Plan {
   Disks written;                   // The disks to which the steps write.
 };
 
+// Installs Holdfast where it is missing. Other packages need --install, or a terminal and a new host.
+Result<Plan> plan_packages(const Hosts& hosts, const Options& options, bool can_ask);
 // The first plan prepares the hosts and attaches the storage. It writes to no shared disk.
 Result<Plan> plan_hosts(const Hosts& hosts, const Options& options);
 // The second plan forms the cluster. It needs facts that were read after the first plan has run.

@@ -4,22 +4,45 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "base/io/user_file.h"
 #include "base/text/plain_name.h"
+#include "base/text/shell_word.h"
 #include "base/text/size.h"
 #include "base/text/wwn.h"
 #include "frontends/cli/setup/host_shell.h"
 #include "frontends/cli/setup/storage.h"
+#include "model/properties/timing.h"
 #include "ops/session/read.h"
+#include "ops/session/service.h"
 #include "witness/client/names.h"
 
 namespace holdfast::setup {
 namespace {
 
-constexpr size_t chap_bytes_max = 4096;
+constexpr size_t chap_bytes_max = 4096, package_bytes_max = 512 << 20;
 
 std::vector<std::string> words_of(const std::string& text) {
   std::istringstream stream(text);
   return {std::istream_iterator<std::string>(stream), std::istream_iterator<std::string>()};
+}
+
+// Applies the rules of `cluster set` that need no cluster.
+Status check_properties(const std::vector<std::string>& given) {
+  HOLDFAST_TRY(const auto properties, ops::parse_properties(given, {}));
+  core::Timing timing = core::timing_from(core::Tree());
+  for (const auto& property : properties) {
+    if (const auto* known = core::find_property(core::Scope::cluster, "", property.name());
+        known && known->secret)
+      return refusal(
+          fmt::format("Cannot use --set {}: the plan would show the secret", property.name()),
+          fmt::format("After setup, run: holdfast cluster set --from-file {}=FILE", property.name()));
+    HOLDFAST_TRY(const auto value,
+                 core::parse_property(core::Scope::cluster, "", property.name(), {.text = property.value()}));
+    for (const auto& one : core::timing_properties)
+      if (property.name() == one.name && value.has_number())
+        timing.*one.member = Duration::milliseconds(static_cast<int64_t>(value.number()));
+  }
+  return core::check_timing(timing);
 }
 
 // Also normalizes the portals.
@@ -47,6 +70,7 @@ Status check_options(const ops::Context& context, Options* options) {
   if (options->witness_token == "-" && options->chap_file == "-")
     return refusal("Cannot read both --witness and --chap-file from standard input",
                    "Put the CHAP settings into a file");
+  RETURN_IF_ERROR(check_properties(options->properties));
   auto disks = options->data_disks;
   if (!options->quorum_disk.empty()) disks.push_back(options->quorum_disk);
   for (const auto& text : disks)
@@ -66,9 +90,21 @@ class Session {
     ops::set_line_limit(out_, 0);  // A table must not cut the WWN or the contents of a disk.
     RETURN_IF_ERROR(read_chap());
     RETURN_IF_ERROR(read_witness_token());
+    if (!options_.package.empty()) {
+      HOLDFAST_TRY(package_, read_bytes(options_.package, package_bytes_max));
+    }
     out_ << fmt::format("Inspecting {}\n", join(options_.hosts)) << std::flush;
     RETURN_IF_ERROR(inspect());
-    if (can_ask()) RETURN_IF_ERROR(ask_for_array());
+    RETURN_IF_ERROR(plan_packages(hosts_, options_, false));  // Refuses before the first question.
+    const bool knew_initiators = knows_initiators();
+    if (can_ask()) RETURN_IF_ERROR(ask_for_portals());
+    RETURN_IF_ERROR(install_packages());
+    if (options_.dry_run && !steps_.empty()) {
+      out_ << "\nThe other plans depend on the result of these steps.\n";
+      return finish({});
+    }
+    if (can_ask() && !knew_initiators) RETURN_IF_ERROR(ask_for_access());
+    if (can_ask()) RETURN_IF_ERROR(ask_for_targets());
     HOLDFAST_TRY(const Plan first, plan_hosts(hosts_, options_));
     RETURN_IF_ERROR(carry_out(first, "prepare the hosts and attach the storage"));
     if (options_.dry_run && !first.steps.empty()) {
@@ -97,7 +133,8 @@ class Session {
   Status read_chap() {
     if (options_.chap_file.empty()) return {};
     HOLDFAST_TRY(const auto text, ops::read_input(context_, options_.chap_file, chap_bytes_max));
-    HOLDFAST_TRY(chap_, chap_settings(text));
+    HOLDFAST_TRY(chap_,
+                 chap_settings(text, options_.chap_file == "-" ? "standard input" : options_.chap_file));
     return {};
   }
 
@@ -112,7 +149,7 @@ class Session {
   tl::unexpected<Error> cancelled() const {
     return fail(ErrorCode::cancelled,
                 steps_.empty() ? "Cancelled: nothing was changed"
-                               : "Cancelled: the hosts are prepared, and no shared disk was changed");
+                               : "Cancelled: the finished steps stay, and no shared disk was changed");
   }
 
   Result<std::vector<std::string>> ask(const std::string& question) {
@@ -123,16 +160,56 @@ class Session {
     return words_of(line);
   }
 
-  Status ask_for_array() {
-    if (options_.portals.empty() && options_.witness_token.empty() && shared_disks(hosts_).empty() &&
-        !std::ranges::all_of(hosts_, &Host::configured)) {
-      out_ << "The hosts share no disk yet. The array must allow these initiators:\n";
-      for (const Host& host : hosts_) print_indented(host.name + ": " + host.facts.initiator);
-      out_ << "If you have no array, leave the answer empty.\n";
-      HOLDFAST_TRY(options_.portals, ask("Address of the iSCSI array (--portal): "));
-      RETURN_IF_ERROR(check_options(context_, &options_));
-      RETURN_IF_ERROR(inspect());
+  bool knows_initiators() const {
+    return std::ranges::none_of(hosts_, [](const Host& host) { return host.facts.initiator.empty(); });
+  }
+
+  void print_initiators() {
+    out_ << "The array must allow these initiators:\n";
+    for (const Host& host : hosts_) print_indented(host.name + ": " + host.facts.initiator);
+  }
+
+  Status ask_for_portals() {
+    if (!options_.portals.empty() || !options_.witness_token.empty() || !shared_disks(hosts_).empty() ||
+        std::ranges::all_of(hosts_, &Host::configured))
+      return {};
+    out_ << "Setup sees no shared disk yet.\n";
+    if (knows_initiators()) print_initiators();
+    out_ << "If you have no iSCSI array, leave the answer empty.\n";
+    HOLDFAST_TRY(options_.portals, ask("Address of the iSCSI array (--portal): "));
+    RETURN_IF_ERROR(check_options(context_, &options_));
+    return inspect();
+  }
+
+  // The disks of a host are known only once it has Holdfast, so a second plan may follow the first.
+  Status install_packages() {
+    const bool knew_disks = uses_disks(hosts_, options_);
+    HOLDFAST_TRY(const Plan plan, plan_packages(hosts_, options_, can_ask()));
+    const Status installed = carry_out(plan, "install packages");
+    // The cluster also works without the optional packages.
+    if (!installed && installed.error().code == ErrorCode::cancelled &&
+        std::ranges::all_of(hosts_, &Host::has_holdfast)) {
+      out_ << "Setup continues without these packages.\n";
+      return {};
     }
+    RETURN_IF_ERROR(installed);
+    for (const Host& host : hosts_)
+      if (!host.has_holdfast && !options_.dry_run)
+        return refusal(
+            fmt::format("Cannot set up {}: {} has not installed Holdfast", host.name, options_.package),
+            "Give the package holdfast to --package");
+    return !knew_disks && uses_disks(hosts_, options_) ? install_packages() : Status();
+  }
+
+  // The initiator of a host gets its name when setup installs it.
+  Status ask_for_access() {
+    if (options_.portals.empty() || !knows_initiators()) return {};
+    print_initiators();
+    RETURN_IF_ERROR(ask("Give them access to the LUNs on the array, and press Enter: "));
+    return inspect();
+  }
+
+  Status ask_for_targets() {
     if (const auto offered = offered_targets(hosts_); options_.targets.empty() && offered.size() > 1) {
       out_ << "The array offers these targets:\n";
       print_indented(join(offered, "\n"));
@@ -227,13 +304,20 @@ class Session {
   Status run_step(const Step& step) {
     const std::string input = step.kind == Step::reads_chap            ? chap_
                               : step.kind == Step::reads_token         ? token_
+                              : step.kind == Step::reads_package       ? package_
                               : step.kind == Step::reads_witness_token ? options_.witness_token
                                                                        : "";
     // The system tools do not sync their files, and a test of a power cut often follows.
     const std::string script = fmt::format("({}) && sync -f /etc /var/lib", step.command);
     HOLDFAST_TRY(auto outcome, run_on_host(context_, options_, step.host, script, input));
     if (step.kind == Step::prints_token) take_token(&outcome.output);
-    const std::string output = trim(outcome.output);
+    // Setup chooses the witnesses itself, so it omits the check's advice about them.
+    auto lines = split(trim(outcome.output), '\n');
+    if (step.kind == Step::check)
+      std::erase_if(lines, [](const std::string& line) {
+        return line.find("holdfast quorum set") != std::string::npos;
+      });
+    const std::string output = join(lines, "\n");
     if (outcome.exit_code != 0 || step.kind == Step::check) print_indented(output);
     if (outcome.exit_code == 0) return {};
     if (step.kind == Step::check) {
@@ -284,9 +368,16 @@ class Session {
     if (!options_.dry_run)
       out_ << fmt::format("Cluster '{}' runs on {}.\n", in_one_line(hosts_.front().facts.cluster),
                           join(options_.hosts));
-    out_ << (options_.dry_run || steps_.empty()
-                 ? "Nothing was changed.\n"
-                 : "To add a service, choose a template from: holdfast group templates\n");
+    if (options_.dry_run || steps_.empty()) {
+      out_ << "Nothing was changed.\n";
+    } else {
+      if (!options_.data_disks.empty())
+        out_ << fmt::format(
+            "To protect a database, run: holdfast group create db --template postgresql Address=ADDRESS "
+            "Device={}\n",
+            shell_word(options_.data_disks.front()));
+      out_ << "List the templates of all services with: holdfast group templates\n";
+    }
     print_notes(notes);
     return {};
   }
@@ -296,7 +387,7 @@ class Session {
   std::ostringstream unused_text_;  // Takes the text for people with --json.
   std::ostream& out_;
   Hosts hosts_;
-  std::string chap_, token_;
+  std::string chap_, token_, package_;
   ops::Json steps_ = ops::Json::array();
   std::vector<std::string> failures_;  // Of optional steps.
 };

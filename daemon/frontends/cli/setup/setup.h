@@ -16,12 +16,14 @@ struct Options {
   std::vector<std::string> networks;  // NAME=SUBNET
   std::vector<std::string> portals, targets;
   std::string chap_file;
+  std::string package;  // A file with Holdfast, for the hosts that lack it.
   std::string quorum_disk;
   std::string witness_token;
   std::vector<std::string> data_disks;
   std::vector<std::string> properties;  // Name=Value
   std::vector<std::string> ssh;
-  bool no_watchdog = false, no_fencing_test = false, keep_witnesses = false, force = false, dry_run = false;
+  bool install = false, no_watchdog = false, no_fencing_test = false, keep_witnesses = false, force = false,
+       dry_run = false;
 };
 
 int run_setup(ops::Context& context, const Options& options);

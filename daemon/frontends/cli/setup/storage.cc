@@ -1,6 +1,7 @@
 #include "frontends/cli/setup/storage.h"
 
 #include "base/system/distribution.h"
+#include "base/text/saved_text.h"
 #include "base/text/shell_word.h"
 #include "base/text/wwn.h"
 #include "frontends/cli/setup/networks.h"
@@ -29,15 +30,21 @@ std::string port_of(const std::string& portal) {
 // An array also advertises portals that the host cannot reach. A record for such a portal delays every boot.
 Result<IscsiPaths> paths_to(const Host& host, const std::string& target, const Options& options, Plan* plan) {
   IscsiPaths paths;
+  std::vector<std::string> skipped;
   for (const auto& [path, tag] : host.iscsi.offered) {
     if (path.target != target) continue;
     if (is_in(path.portal, options.portals) || network_towards(host, address_of(path.portal)) != nullptr)
       paths[path] = tag;
     else if (!host.iscsi.sessions.contains(path))
-      plan->notes.push_back(
+      skipped.push_back(
           fmt::format("{0} skips portal {1}, which is outside its subnets. To use it, add: --portal {1}",
                       host.name, path.portal));
   }
+  if (!paths.empty()) plan->notes.insert(plan->notes.end(), skipped.begin(), skipped.end());
+  // Behind NAT, the array advertises only addresses that the host cannot reach.
+  if (paths.empty())
+    for (const auto& found : host.iscsi.discovered)
+      if (found.first.target == target) paths.insert(found);
   if (!host.iscsi.discovery_error.empty())
     for (const auto& portal : options.portals) paths.insert({{target, portal}, ""});
   if (!paths.empty()) return paths;
@@ -111,6 +118,37 @@ void announce_disks(const Hosts& hosts, const Host& host, Plan* plan) {
          fmt::format("printf '%s\\n' {} >{}", join(words, " "), disk::announced_disks_file)});
 }
 
+// With multipath's default, a pause of the array fails the writes, and stops the service.
+void plan_queueing(const Host& host, const std::set<std::string>& identities, Plan* plan) {
+  std::string wwids;
+  for (const auto& identity : identities) {
+    const Disk& disk = host.disks.at(identity);
+    const std::string wwid = disk::multipath_argument(identity, disk.device);
+    const bool is_single = disk.device.starts_with("/dev/sd");
+    const bool has_map =
+        is_single ? disk.paths > 1 && !is_cluster_disk(disk) : !disk.device.starts_with("/dev/nvme");
+    // The administrator of a running node has already chosen the setting.
+    if (!has_map || disk.use == "host" || (host.configured() && is_cluster_disk(disk))) continue;
+    if (wwid == disk.device)
+      plan->notes.push_back(
+          fmt::format("{} may fail the writes to disk {} when the array pauses. See " HOLDFAST_DOC_DIR
+                      "/guides/storage.md",
+                      host.name, identity));
+    else if (!host.queueing_maps.contains(wwid))
+      append_item(wwids, " ", shell_word(wwid));
+  }
+  if (wwids.empty()) return;
+  plan->steps.push_back({host.name, "hold the writes while the array pauses",
+                         fmt::format(
+                             R"(mkdir -p /etc/multipath/conf.d && for wwid in {0}; do
+  printf 'multipaths {{\n  multipath {{\n    wwid %s\n    no_path_retry queue\n  }}\n}}\n' $wwid >/etc/multipath/conf.d/holdfast-$wwid.conf || exit
+done && multipathd reconfigure && for wwid in {0}; do
+  timeout -v 120 sh -c "until multipathd show maps raw format '%Q %w' | grep -qx 'on $wwid'; do sleep 1; done" || exit
+done)",
+                             wwids),
+                         Step::plain, /*is_optional=*/true});
+}
+
 Status plan_maps(const Host& host, const std::set<std::string>& identities, Plan* plan) {
   bool active = host.multipath_active;
   for (const auto& identity : identities) {
@@ -157,22 +195,32 @@ Result<std::string> parse_portal(const std::string& text) {
                  "Write for example: --portal 198.51.100.10:3260");
 }
 
-Result<std::string> chap_settings(const std::string& text) {
+Result<std::string> chap_settings(const std::string& text, const std::string& file) {
   constexpr const char* hint =
       "Write the lines username=USER and password=SECRET. For mutual CHAP, add username_in and password_in";
-  std::set<std::string> missing{"username", "password", "username_in", "password_in"};
+  constexpr size_t value_bytes_max = 255;  // open-iscsi cuts a longer value.
+  const std::set<std::string> known{"username", "password", "username_in", "password_in"};
+  std::set<std::string> missing = known;
   std::string settings = "node.session.auth.authmethod = CHAP\n";
-  for (const auto& line : split(text, '\n')) {
-    if (trim(line).empty()) continue;
+  for (const auto& [number, line] : nonblank_lines(text)) {
+    if (line.starts_with('#')) continue;
     const size_t equals = line.find('=');
     const std::string name = trim(line.substr(0, equals));
     const std::string value = equals == std::string::npos ? "" : trim(line.substr(equals + 1));
-    if (value.empty() || missing.erase(name) == 0)
-      return refusal("Cannot read the CHAP file: a setting is unknown, empty or repeated", hint);
+    const std::string problem = equals == std::string::npos ? "expected NAME=VALUE"
+                                : !known.contains(name)     ? "the setting is unknown"
+                                : missing.erase(name) == 0  ? name + " is repeated"
+                                : value.empty()             ? name + " is empty"
+                                : value.size() > value_bytes_max
+                                    ? fmt::format("{} is longer than {} bytes", name, value_bytes_max)
+                                    : "";
+    if (!problem.empty()) return fail(error_at(file, number, problem, hint));
     settings += fmt::format("node.session.auth.{} = {}\n", name, value);
   }
   if (missing.empty() || missing == std::set<std::string>{"username_in", "password_in"}) return settings;
-  return refusal("Cannot read the CHAP file: a user name or password is missing", hint);
+  const bool is_mutual = !missing.contains("username_in") || !missing.contains("password_in");
+  if (!is_mutual) std::erase_if(missing, [](const std::string& name) { return name.ends_with("_in"); });
+  return refusal(fmt::format("Cannot read the CHAP settings: {} lacks {}", file, join(missing)), hint);
 }
 
 std::set<std::string> offered_targets(const Hosts& hosts) {
@@ -201,8 +249,9 @@ Status plan_logins(const Hosts& hosts, const Options& options, Plan* plan) {
   for (const Host& host : hosts) {
     const Iscsi& iscsi = host.iscsi;
     if (!iscsi.error.empty())
-      return refusal(fmt::format("Cannot list the iSCSI records of {}: {}", host.name, iscsi.error),
-                     "Run there: " + install_command("iscsi-initiator"));
+      return refusal(
+          fmt::format("Cannot list the iSCSI records of {}: {}", host.name, iscsi.error),
+          "Repeat the command with --install, or run there: " + install_command("iscsi-initiator"));
     if (!named && (targets.empty() || !iscsi.discovery_error.empty()))
       return refusal(
           with_reason(fmt::format("Cannot find a target for {} at {}", host.name, join(options.portals)),
@@ -266,7 +315,10 @@ Status plan_multipath(const Hosts& hosts, std::set<std::string> chosen, Plan* pl
   if (!members.empty())
     for (const auto& [identity, disk] : shared_disks(members))
       if (is_cluster_disk(disk)) chosen.insert(identity);
-  for (const Host& host : hosts) RETURN_IF_ERROR(plan_maps(host, chosen, plan));
+  for (const Host& host : hosts) {
+    RETURN_IF_ERROR(plan_maps(host, chosen, plan));
+    plan_queueing(host, chosen, plan);
+  }
   for (const auto& identity : chosen) {
     const auto paths = [&](const Host& host) { return host.disks.at(identity).paths; };
     const auto [least, most] = std::ranges::minmax_element(hosts, {}, paths);

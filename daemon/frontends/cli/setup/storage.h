@@ -8,7 +8,7 @@ namespace holdfast::setup {
 // Converts ADDRESS or ADDRESS:PORT to the spelling of iscsiadm.
 Result<std::string> parse_portal(const std::string& text);
 // Converts the text of --chap-file to lines of an open-iscsi record. An error never quotes the text.
-Result<std::string> chap_settings(const std::string& text);
+Result<std::string> chap_settings(const std::string& text, const std::string& file);
 std::set<std::string> offered_targets(const Hosts& hosts);
 Status plan_logins(const Hosts& hosts, const Options& options, Plan* plan);
 

@@ -62,7 +62,7 @@ void print_status(std::ostream& out, const api::Status& status, bool verbose) {
   out << "\n";
   if (is_member) {
     if (status.groups().empty())
-      out << "No groups yet. Create one with: holdfast group create NAME\n";
+      out << "No groups yet. Choose a template from: holdfast group templates\n";
     else
       ops::print_groups(out, status);
     if (!status.resources().empty()) ops::print_resources(out << "\n", status);

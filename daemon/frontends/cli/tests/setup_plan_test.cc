@@ -51,6 +51,7 @@ class SetupPlan : public testing::Test {
       host.service_active = host.service_enabled = true;
       host.disks[quorum] = {"", "/dev/dm-0", "quorum", "", 1 << 30, 2, false};
       host.disks[data].device = "/dev/dm-1";
+      host.queueing_maps = {"35000000000aaaaaa", "35000000000bbbbbb"};
     }
   }
 
@@ -96,6 +97,53 @@ TEST_F(SetupPlan, TwoHostsGetAllStepsInOrder) {
                            "--disk naa.5000000000bbbbbb", "quorum set node:n1 node:n2 naa.5000000000aaaaaa"})
     ASSERT_NE(at = plan.find(part, at), std::string::npos) << part << "\n" << plan;
   EXPECT_THAT(plan, Not(HasSubstr("cccccc")));
+}
+
+TEST_F(SetupPlan, PackagesNeedAnOptionOrATerminal) {
+  const auto packages = [&](bool can_ask) { return text(plan_packages(hosts, options, can_ask)); };
+  EXPECT_EQ(packages(true), "");
+  options.portals = {path.portal};
+  hosts[1].kernel = "6.12.57+deb13-cloud-amd64";
+  hosts[1].has_iscsiadm = hosts[1].has_multipath = hosts[1].facts.module = false;
+  EXPECT_EQ(packages(false), "");
+  EXPECT_THAT(packages(true),
+              AllOf(StartsWith("n2#"), HasSubstr("install open-iscsi multipath-tools"),
+                    HasSubstr("linux-headers-cloud-amd64 "), HasSubstr("headers-6.12.57+deb13-cloud-amd64")));
+  hosts[1].cluster_id = "prod";
+  EXPECT_EQ(packages(true), "");
+  options.install = true;
+  EXPECT_THAT(packages(false), HasSubstr("open-iscsi"));
+  hosts[0].has_holdfast = false;
+  EXPECT_THAT(packages(false), refused("--package FILE"));
+}
+
+TEST_F(SetupPlan, OnlyTheChosenMapsHoldWrites) {
+  hosts[1].queueing_maps = {"35000000000aaaaaa", "35000000000bbbbbb"};
+  EXPECT_THAT(
+      second(),
+      AllOf(
+          HasSubstr("n1# mkdir -p /etc/multipath/conf.d && for wwid in 35000000000aaaaaa 35000000000bbbbbb;"),
+          Not(HasSubstr("n2# mkdir"))));
+  for (auto& [identity, disk] : hosts[0].disks) disk.paths = 1;
+  EXPECT_THAT(second(), Not(HasSubstr("no_path_retry")));
+}
+
+TEST_F(SetupPlan, APortalBehindNatIsUsed) {
+  options.portals = {"203.0.113.5:3260"};
+  for (Host& host : hosts)
+    host.iscsi = parse_facts(host.name,
+                             "@portal 203.0.113.5:3260\n10.0.0.5:3260,1 iqn.x:a\n== discovery 0\n== iscsi "
+                             "21\n== has_holdfast 1\n")
+                     .value()
+                     .iscsi;
+  EXPECT_THAT(first(), AllOf(HasSubstr("-T iqn.x:a -p 203.0.113.5:3260"), Not(HasSubstr("10.0.0.5"))));
+}
+
+TEST(SetupInput, AnErrorOfTheChapFileHasItsLine) {
+  for (const std::string& line : {std::string("Password=secret"), std::string("secret"),
+                                  std::string("username=secret"), "password=secret" + std::string(250, 'x')})
+    EXPECT_THAT(chap_settings("username=u\n\n" + line, "chap").error().text(),
+                AllOf(HasSubstr("chap:3"), Not(HasSubstr("secret"))));
 }
 
 TEST_F(SetupPlan, ThreeHostsNeedNoQuorumDisk) {
@@ -336,9 +384,10 @@ TEST(SetupInput, RejectsBadInputWithoutQuotingSecrets) {
   EXPECT_EQ(parse_portal("[2001:db8::1]:99").value(), "[2001:db8::1]:99");
   EXPECT_EQ(parse_portal("2001:DB8:0::1").value(), "[2001:db8::1]:3260");
   EXPECT_FALSE(parse_portal("192.0.2.1:99999"));
-  EXPECT_THAT(chap_settings("username=u\r\npassword = a=b\n").value(), HasSubstr("auth.password = a=b\n"));
+  EXPECT_THAT(chap_settings("username=u\r\npassword = a=b\n# room 2\n", "chap").value(),
+              HasSubstr("auth.password = a=b\n"));
   for (const char* text : {"hunter2", "password=hunter2", "username=u\npassword=hunter2\npassword_in=x"}) {
-    const auto settings = chap_settings(text);
+    const auto settings = chap_settings(text, "chap");
     ASSERT_FALSE(settings);
     EXPECT_THAT(settings.error().text(), Not(HasSubstr("hunter2")));
   }
