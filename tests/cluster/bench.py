@@ -8,7 +8,9 @@ and fails loudly; the exit status is the number of sections that failed. Run it 
 
 A limit on speed is a ratio to a baseline of the same run: starting a process, a write to a LUN, or the bare loop of `floor`. The waits that
 the cluster's settings require are subtracted first. Only safety bounds and the limit on memory are absolute.
-`idle100` and `updates` may cost as much as in the latest release. With HOLDFAST_RELEASED they measure that release too, and otherwise use fixed limits.
+`idle100` and `updates` may cost as much as in the latest release. With HOLDFAST_RELEASED they measure that release too: the update and the CPU use
+may exceed it by 5%, and the memory may not exceed it. Otherwise the limits are the results of 0.3.0: 2.9 times the idle baseline, 42 MiB, and 3.1 writes
+to the LUN for an update. A slow machine misses these ratios also with 0.3.0. In either case, 32 clients must commit 1.25 updates in the time of one write.
 `slow-witness` and `idle-witnesses` then also show that release. Their limits follow from counts of syncs and bytes, and from the cost with one LUN.
 """
 from __future__ import annotations
