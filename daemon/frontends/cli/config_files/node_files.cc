@@ -23,7 +23,8 @@ Result<Message> execute(Context& context, const Message& request) {
   if (!context.environment.is_root())
     return fail(ErrorCode::permission, "ssh does not log in as root", 0, "Add --ssh User=root");
   HOLDFAST_TRY(const auto config, load_node_config(context.config_path));
-  if (config.cluster_id != request.at("cluster_id") || config.node_name != request.at("node"))
+  if (config.cluster_id != request.at("cluster_id").get<std::string>() ||
+      config.node_name != request.at("node").get<std::string>())
     return fail(ErrorCode::conflict,
                 fmt::format("ssh connects to node {} of cluster {}", config.node_name, config.cluster_name),
                 0, "Add the right address to ~/.ssh/config");
