@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from .config import wait_for
 from .machine import Node
 
 #: The device of QEMU for each driver of Linux. Only the platform `generic` has mptsas and megaraid_sas.
@@ -39,8 +38,8 @@ class Adapter:
         node.enable(unit, now=True)
 
     def disk(self, node: Node, lun: int) -> str:
-        """Waits for the disk, and returns its /dev/sdX."""
-        hosts = f"grep -lx {self.driver} /sys/class/scsi_host/*/proc_name | tr -dc 0-9"
-        name = wait_for(f"{node.name}: LUN {lun} behind {self.driver}",
-                        lambda: node.run(f"ls /sys/class/scsi_device/$({hosts}):*:{lun}:0/device/block").out.strip(), 120)
-        return f"/dev/{name}"
+        """Waits for all disks, and returns the /dev/sdX of one. mptsas renumbers its targets, but keeps their order."""
+        host = f"$(grep -lx {self.driver} /sys/class/scsi_host/*/proc_name | tr -dc 0-9)"
+        disks = f"ls -dv /sys/class/scsi_device/{host}:*/device/block/*"
+        node.wait(f"all disks are behind {self.driver}", f"test $({disks} | wc -l) = {len(self.luns)}", 120)
+        return "/dev/" + node.check(disks).split()[sorted(self.luns).index(lun)].rpartition("/")[2]
