@@ -113,5 +113,10 @@ class FibreChannel:
         return f"{TARGET}/core/{self.lab.storage.backend}_{lun}/lun{lun}"
 
     def _create_ports(self, machine: Machine) -> None:
+        """Unplugs the cables meanwhile, because Linux 6.1 crashes if a frame reaches a port that it is still creating."""
+        for fabric in self.fabrics:
+            machine.link_down(fabric)
         creates = (f"echo {fabric} >/sys/module/libfcoe/parameters/create_vn2vn" for fabric in self.fabrics)
         machine.check(" && ".join(["modprobe fcoe", *creates]), timeout=90)
+        for fabric in self.fabrics:
+            machine.link_up(fabric)
