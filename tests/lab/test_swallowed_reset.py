@@ -116,6 +116,10 @@ def test_new_disks_are_refused(lab, cluster):
     create = "holdfast resource create {0}-disk --group {0} --type physical-disk Device={1}".format
     assert_refused(first, create("passed", disk(lab, PASSED)))
     assert_refused(second, create("mixed", disk(lab, MIXED)))  # Only the other node has the emulated adapter.
+    second.check("groupadd -f holdfast-admin && useradd -G holdfast-admin operator1")
+    status, text = run(second, f"runuser -u operator1 -- {create('mixed', disk(lab, MIXED))}")
+    assert status == 0 and "Cannot check that the disks can fail over safely to node1" in text, text
+    second.check("holdfast --yes resource delete mixed-disk", 60)
     assert_refused(first, f"holdfast --yes group create db --template postgresql Version=15 Address={cluster.address} Device={disk(lab, SPARE)}")
     assert_refused(first, f"holdfast --yes quorum replace {disk(lab, SPARE)}")
     assert_refused(first, f"holdfast --yes quorum set node:node1 node:node2 {disk(lab, SPARE)}")

@@ -18,19 +18,22 @@ constexpr Duration new_disk_timeout = Duration::seconds(20);
 
 using ErrorsByDisk = std::map<std::string, Error>;
 
+struct DiskFindings {
+  ErrorsByDisk unsafe;
+  std::vector<std::string> warnings;  // one for each node that could not be asked
+};
+
 // Only root can connect to a node other than the one that answers by default.
-ErrorsByDisk ask_about_disks(Context context, const std::string& node, bool is_default,
-                             const std::set<std::string>& identities) {
+Result<ErrorsByDisk> ask_about_disks(Context context, const std::string& node, bool is_default,
+                                     const std::set<std::string>& identities) {
   ErrorsByDisk found;
-  auto client = is_default ? connect(context) : connect_to(context, node);
-  if (!client) return found;
+  HOLDFAST_TRY(auto client, is_default ? connect(context) : connect_to(context, node));
   for (const auto& identity : identities) {
     api::Request request;
     request.mutable_exercise()->set_part(api::ExerciseRequest::LIST);
     request.mutable_exercise()->set_disk(identity);
-    const auto response = client->call(std::move(request), new_disk_timeout);
-    if (!response) break;
-    for (const auto& step : response->exercise().steps())
+    HOLDFAST_TRY(const auto response, client.call(std::move(request), new_disk_timeout));
+    for (const auto& step : response.exercise().steps())
       found[identity] = {
           error_code_from(step.error()), 0,
           fmt::format("disk {} cannot fail over safely to {}: {}", identity, node, step.text()), step.hint()};
@@ -38,7 +41,7 @@ ErrorsByDisk ask_about_disks(Context context, const std::string& node, bool is_d
   return found;
 }
 
-std::vector<Error> find_unsafe_disks(const Context& context, const std::vector<api::Command>& commands) {
+DiskFindings find_unsafe_disks(const Context& context, const std::vector<api::Command>& commands) {
   std::set<std::string> identities;
   // Holdfast has its own session to a URL.
   for (const auto& name : disks_named_in(commands))
@@ -48,35 +51,48 @@ std::vector<Error> find_unsafe_disks(const Context& context, const std::vector<a
   Context own = context;
   const auto status = connect(own).and_then([](auto client) { return client.overview(service_timeout); });
   if (!status) return {};  // The command itself reports this error.
-  std::vector<std::future<ErrorsByDisk>> answers;
+  std::map<std::string, std::future<Result<ErrorsByDisk>>> answers;
   for (const auto& node : status->nodes())
     if (node.state_text() != "Down")
-      answers.push_back(std::async(std::launch::async, ask_about_disks, own, node.name(),
-                                   node.name() == status->node_name(), std::cref(identities)));
-  ErrorsByDisk first_errors;
-  for (auto& answer : answers) first_errors.merge(answer.get());
-  std::vector<Error> errors;
-  for (auto& [identity, error] : first_errors) errors.push_back(std::move(error));
-  return errors;
+      answers[node.name()] = std::async(std::launch::async, ask_about_disks, own, node.name(),
+                                        node.name() == status->node_name(), std::cref(identities));
+  DiskFindings findings;
+  for (auto& [node, answer] : answers) {
+    if (auto found = answer.get())
+      findings.unsafe.merge(*found);
+    else
+      findings.warnings.push_back(
+          fmt::format("Cannot check that the disks can fail over safely to {}: {}. Before you store "
+                      "data, run as root: holdfast cluster check",
+                      node, found.error().message));
+  }
+  return findings;
 }
 
 }  // namespace
 
-Status refuse_unsafe_disks(const Context& context, const std::vector<api::Command>& commands) {
-  const auto errors = find_unsafe_disks(context, commands);
-  if (errors.empty()) return {};
-  return fail(errors.front().code, "Cannot add the disk: " + errors.front().message, 0,
-              errors.front().hint + ". To accept the risk, repeat the command with --force");
+Result<std::vector<std::string>> refuse_unsafe_disks(const Context& context,
+                                                     const std::vector<api::Command>& commands) {
+  const DiskFindings findings = find_unsafe_disks(context, commands);
+  if (findings.unsafe.empty()) return findings.warnings;
+  const Error& first = findings.unsafe.begin()->second;
+  return fail(first.code, "Cannot add the disk: " + first.message, 0,
+              first.hint + ". To accept the risk, repeat the command with --force");
 }
 
 void warn_of_unsafe_disks(Context& context, const std::vector<api::Command>& commands) {
-  for (const Error& error : find_unsafe_disks(context, commands))
-    print_warning(context, "The " + error.text());
+  const DiskFindings findings = find_unsafe_disks(context, commands);
+  for (const auto& [identity, error] : findings.unsafe) print_warning(context, "The " + error.text());
+  for (const auto& warning : findings.warnings) print_warning(context, warning);
 }
 
 Status accept_new_disks(Context& context, const std::vector<api::Command>& commands, bool force) {
-  if (!force) return refuse_unsafe_disks(context, commands);
-  warn_of_unsafe_disks(context, commands);
+  if (force) {
+    warn_of_unsafe_disks(context, commands);
+    return {};
+  }
+  HOLDFAST_TRY(const auto warnings, refuse_unsafe_disks(context, commands));
+  for (const auto& warning : warnings) print_warning(context, warning);
   return {};
 }
 

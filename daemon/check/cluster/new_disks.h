@@ -1,6 +1,7 @@
 // Checks that every node could stop the writes of a failed node to the disks that a command adds.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "holdfast/client.h"
@@ -9,10 +10,11 @@
 namespace holdfast::ops {
 
 // Fails if a data disk or witness in the commands cannot fail over safely, unless the cluster already has it.
-// Skips the nodes that do not answer or run an earlier release, because the status warns of them later.
-Status refuse_unsafe_disks(const Context& context, const std::vector<api::Command>& commands);
+// Returns a warning for each running node that it cannot ask. A node of an earlier release reports no fault.
+Result<std::vector<std::string>> refuse_unsafe_disks(const Context& context,
+                                                     const std::vector<api::Command>& commands);
 
-// Prints a warning for each disk that refuse_unsafe_disks() would refuse.
+// Prints a warning for each disk that refuse_unsafe_disks() would refuse, and its other warnings.
 void warn_of_unsafe_disks(Context& context, const std::vector<api::Command>& commands);
 
 // Warns with `force`, and refuses without it.

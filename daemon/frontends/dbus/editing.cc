@@ -164,19 +164,22 @@ Result<Json> configure(const ops::Context& context, client::Client& client, Comm
   // A caller who cannot read secrets must get the permission error, on which polkit is asked.
   RETURN_IF_ERROR(client.call(access_probe(), ops::service_timeout));
   RETURN_IF_ERROR(tie_to_stored_values(client, seen, &command));
-  if (!command.force()) RETURN_IF_ERROR(ops::refuse_unsafe_disks(context, {command}));
+  auto warnings = unit_warnings(command);
+  if (!command.force()) {
+    HOLDFAST_TRY(const auto unchecked, ops::refuse_unsafe_disks(context, {command}));
+    warnings.insert(warnings.end(), unchecked.begin(), unchecked.end());
+  }
   api::Apply changes;
   *changes.add_commands() = command;
   if (!dry_run) {
     HOLDFAST_TRY(const auto response, client.command(command, ops::service_timeout));
-    return result_json(changes, response, unit_warnings(command));
+    return result_json(changes, response, warnings);
   }
   // The what-if validates as strictly as the command itself. Only the batch returns the remarks.
   api::WhatIf supposed;
   *supposed.add_commands() = command;
   HOLDFAST_TRY(const auto forecast, client.what_if(supposed, ops::service_timeout));
   HOLDFAST_TRY(const auto response, ops::submit_changes(client, changes, true));
-  auto warnings = unit_warnings(command);
   warnings.insert(warnings.end(), forecast.warnings().begin(), forecast.warnings().end());
   Json result = result_json(changes, response, warnings);
   result["moves"] = client::to_json(forecast)["moves"];
@@ -222,9 +225,11 @@ Result<Json> create_from_template(const ops::Context& context, client::Client& c
   HOLDFAST_TRY(const auto wanted, ops::fill_in(source, use.group, use.parameters));
   HOLDFAST_TRY(const auto present, ops::read_database(client));
   HOLDFAST_TRY(const auto changes, ops::plan_additions(present, wanted));
-  RETURN_IF_ERROR(ops::refuse_unsafe_disks(context, {changes.commands().begin(), changes.commands().end()}));
+  HOLDFAST_TRY(auto warnings,
+               ops::refuse_unsafe_disks(context, {changes.commands().begin(), changes.commands().end()}));
+  std::ranges::move(ops::time_unit_warnings(wanted), std::back_inserter(warnings));
   HOLDFAST_TRY(const auto response, ops::submit_changes(client, changes, dry_run));
-  Json result = result_json(changes, response, ops::time_unit_warnings(wanted));
+  Json result = result_json(changes, response, warnings);
   if (!dry_run) return result;
   HOLDFAST_TRY(result["readiness"], planned_readiness(context, client, changes));
   return result;
