@@ -74,6 +74,7 @@ def install_upgrade(cluster, node, package: Path) -> None:
     put_module(node, package)
     # The new module may have new dependencies. Loading them is much cheaper than another depmod.
     node.check(f"rm /root/{package.name} && modprobe -a $(modinfo -F depends holdfast | tr , ' ')", timeout=60)
+    node.check("test -e /var/lib/holdfast/uses-kernel-module")  # The status needs this record if the next boot lacks the module.
     assert "Upgrade notes" in node.check(STEPS[3].replace("zless", "zcat"))  # The guests have no pager.
 
 
