@@ -8,13 +8,35 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <string_view>
 
 #include "base/io/file_io.h"
 #include "base/io/read_file.h"
 #include "base/strings.h"
+#include "base/system/modprobe.h"
 #include "base/text/utf8.h"
 
 namespace holdfast::monitor {
+namespace {
+
+bool has_identity(const watchdog_info& info, std::string_view identity) {
+  return std::memcmp(info.identity, identity.data(), identity.size()) == 0 &&
+         info.identity[identity.size()] == 0;
+}
+
+// Returns the option that makes the driver ignore its timeout, or an empty string.
+std::string option_against_reset(const watchdog_info& info) {
+  // softdog does not show its options in /sys.
+  if (has_identity(info, "Software Watchdog") &&
+      module_option("", "softdog", "soft_noboot").value_or("0") != "0")
+    return "soft_noboot";
+  if (has_identity(info, "IPMI") &&
+      read_file("/sys/module/ipmi_watchdog/parameters/action").value_or("").starts_with("none"))
+    return "action=none";
+  return {};
+}
+
+}  // namespace
 
 Result<WatchdogDevice::Armed> Watchdog::open_device(Duration timeout) {
   const int fd = open(device_.c_str(), O_WRONLY | O_CLOEXEC);
@@ -34,16 +56,22 @@ Result<WatchdogDevice::Armed> Watchdog::open_device(Duration timeout) {
     return fail(ErrorCode::unsupported, fmt::format("Cannot arm {}: the device is not a watchdog", device_),
                 why);
   }
+  watchdog_info info{};
+  const bool has_info = ioctl(fd, WDIOC_GETSUPPORT, &info) == 0;
+  if (const std::string option = option_against_reset(info); !option.empty()) {
+    disarm();
+    return fail(ErrorCode::unsupported,
+                fmt::format("Cannot arm the watchdog {}: its driver has the option {}", device_, option), 0,
+                "Remove the option from /etc/modprobe.d or the kernel's command line, and reboot");
+  }
   if (seconds > wanted)
     warning_ =
         fmt::format("The watchdog {} has a timeout of {} s instead of {} s. Set timeout = {} in [watchdog]",
                     to_utf8(device_), seconds, wanted, seconds);
   // Without "magic close", the kernel stops the device whenever its descriptor is closed. ipmi_watchdog has
   // that feature, but reports no options.
-  watchdog_info info{};
-  const bool has_info = ioctl(fd, WDIOC_GETSUPPORT, &info) == 0;
-  const bool is_ipmi = std::memcmp(info.identity, "IPMI", sizeof "IPMI") == 0;
-  const bool has_magic_close = has_info && ((info.options & WDIOF_MAGICCLOSE) != 0 || is_ipmi);
+  const bool has_magic_close =
+      has_info && ((info.options & WDIOF_MAGICCLOSE) != 0 || has_identity(info, "IPMI"));
   return Armed{Duration::seconds(std::max(seconds, 1)), has_magic_close};
 }
 

@@ -116,3 +116,17 @@ def test_a_hung_node_resets_before_its_group_starts_elsewhere(lab, cluster, figu
     owner.wait_reboot(boot)
     assert_armed(cluster, owner)
     assert cluster.wait_owner(survivor, "app") is survivor and owner.run("test -e /run/service").rc != 0
+
+
+def test_a_softdog_that_never_resets_is_not_trusted(lab, cluster):
+    other, node = lab.nodes
+    if cluster.wait_owner(other, "app") is not other:
+        other.check("holdfast --wait 90 group move --no-hold app node1", timeout=120)
+    node.put("/etc/modprobe.d/softdog.conf", "options softdog soft_noboot=1\n")
+    node.reboot()
+    cluster.wait_all()
+    node.wait("the monitor refuses the device", "journalctl -b | grep -q 'its driver has the option soft_noboot'", 120, 2)
+    assert node.check("cat /sys/class/watchdog/watchdog0/state").strip() == "inactive"
+    other.wait("the group is not protected", "holdfast status | grep -q 'app is not protected'", 120, 2)
+    refused = other.run("holdfast --wait 90 group move --no-hold app node2", timeout=120)
+    assert refused.rc != 0 and "watchdog" in refused.err, refused

@@ -4,12 +4,12 @@
 #include <unistd.h>
 
 #include <cstring>
-#include <map>
 #include <sstream>
 
 #include "base/io/read_file.h"
 #include "base/process/process.h"
 #include "base/system/distribution.h"
+#include "base/system/modprobe.h"
 #include "base/system/selinux.h"
 #include "base/text/shell_word.h"
 #include "model/database/paths.h"
@@ -59,15 +59,6 @@ bool module_is_installed(const std::string& root, const std::string& kernel) {
   return std::ranges::any_of(modules, [](const std::string& line) {
     return base_name(line.substr(0, line.find(':'))).starts_with("holdfast.ko");
   });
-}
-
-// Returns the files of modprobe.d(5) in the order in which modprobe reads them.
-std::map<std::string, std::string> modprobe_files(const std::string& root) {
-  std::map<std::string, std::string> by_name;
-  for (const char* top : {"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"})
-    for (const auto& path : entries_of(root + top + "/modprobe.d"))
-      if (path.extension() == ".conf") by_name.emplace(path.filename(), path);
-  return by_name;
 }
 
 Error module_refusal(const std::string& cause, const std::string& remedy) {

@@ -9,6 +9,7 @@
 #include <fstream>
 
 #include "base/strings.h"
+#include "base/system/modprobe.h"
 
 namespace holdfast {
 namespace {
@@ -34,6 +35,7 @@ class Platform : public ::testing::Test {
     const Status status = check_module_policy(root_);
     return status ? "" : status.error().text();
   }
+  std::optional<std::string> soft_noboot() { return module_option(root_, "softdog", "soft_noboot"); }
   void install_kernel(const std::string& name, bool with_module) {
     put("/lib/modules/" + name + "/modules.builtin", "");
     put("/lib/modules/" + name + "/modules.dep", with_module ? "updates/dkms/holdfast.ko:\n" : "");
@@ -113,6 +115,15 @@ TEST_F(Platform, ReportsAMissingLabelOnlyUnderEnforcingSelinux) {
   EXPECT_THAT(label_problem(), HasSubstr("restorecon -R /tmp/holdfast-platform-"));
   ASSERT_TRUE(set_label("system_u:object_r:postgresql_db_t:s0"));
   EXPECT_EQ(label_problem(), "");
+}
+
+TEST_F(Platform, TheLastValueOfAModuleOptionCounts) {
+  put("/etc/modprobe.d/a.conf", "# options softdog soft_noboot=1\noptions other soft_noboot=1\n");
+  EXPECT_EQ(soft_noboot(), std::nullopt);
+  put("/lib/modprobe.d/b.conf", "options\tsoftdog soft_margin=9 soft_noboot=1\n");
+  EXPECT_EQ(soft_noboot(), "1");
+  put("/proc/cmdline", "quiet softdog.soft_noboot=0\n");
+  EXPECT_EQ(soft_noboot(), "0");
 }
 
 }  // namespace
