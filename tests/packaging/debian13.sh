@@ -23,7 +23,9 @@ if [ ! -d "$root" ]; then
   mkdir "$root.new/holdfast"
   mv "$root.new" "$root"
 fi
+# Debian 13 reaches the network as this machine does, also behind a proxy with its own CA.
 cp /etc/resolv.conf "$root/etc/resolv.conf"
+[ ! -e /etc/ssl/certs/ca-certificates.crt ] || cp /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/"
 
 if [ $# = 0 ]; then
   # Scripts of packages would set parameters of the kernel, which is this machine's.
