@@ -116,6 +116,8 @@ def test_new_disks_are_refused(lab, cluster):
     create = "holdfast resource create {0}-disk --group {0} --type physical-disk Device={1}".format
     assert_refused(first, create("passed", disk(lab, PASSED)))
     assert_refused(second, create("mixed", disk(lab, MIXED)))  # Only the other node has the emulated adapter.
+    status, text = run(first, create("missing", disk(lab, PASSED)))
+    assert status != 0 and "'missing'" in text and REASON not in text, text  # --force would also skip the cluster's own refusals.
     second.check("groupadd -f holdfast-admin && useradd -G holdfast-admin operator1")
     status, text = run(second, f"runuser -u operator1 -- {create('mixed', disk(lab, MIXED))}")
     assert status == 0 and "Cannot check that the disks can fail over safely to node1" in text, text
