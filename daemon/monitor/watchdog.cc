@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <string_view>
@@ -24,12 +25,26 @@ bool has_identity(const watchdog_info& info, std::string_view identity) {
          info.identity[identity.size()] == 0;
 }
 
+// softdog does not show its options in /sys, but logs them when it loads. Once the kernel has overwritten that
+// message, only the configuration remains.
+bool softdog_ignores_timeout() {
+  constexpr std::string_view prefix = ";softdog: initialized. soft_noboot=";
+  std::string value = module_option("", "softdog", "soft_noboot").value_or("0");
+  const Descriptor kernel_log(open("/dev/kmsg", O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  std::array<char, 8192> buffer{};
+  // Each read returns one message. EPIPE means that the kernel has overwritten some meanwhile.
+  for (ssize_t size = 0;
+       (size = read(kernel_log.get(), buffer.data(), buffer.size())) > 0 || (size < 0 && errno == EPIPE);) {
+    const std::string_view message(buffer.data(), static_cast<size_t>(std::max<ssize_t>(size, 0)));
+    if (const size_t start = message.find(prefix); start != std::string_view::npos)
+      value = message.substr(start + prefix.size(), 1);
+  }
+  return value != "0";
+}
+
 // Returns the option that makes the driver ignore its timeout, or an empty string.
 std::string option_against_reset(const watchdog_info& info) {
-  // softdog does not show its options in /sys.
-  if (has_identity(info, "Software Watchdog") &&
-      module_option("", "softdog", "soft_noboot").value_or("0") != "0")
-    return "soft_noboot";
+  if (has_identity(info, "Software Watchdog") && softdog_ignores_timeout()) return "soft_noboot";
   if (has_identity(info, "IPMI") &&
       read_file("/sys/module/ipmi_watchdog/parameters/action").value_or("").starts_with("none"))
     return "action=none";

@@ -118,14 +118,19 @@ def test_a_hung_node_resets_before_its_group_starts_elsewhere(lab, cluster, figu
     assert cluster.wait_owner(survivor, "app") is survivor and owner.run("test -e /run/service").rc != 0
 
 
-def test_a_softdog_that_never_resets_is_not_trusted(lab, cluster):
+@pytest.mark.parametrize("load", [
+    "modprobe softdog soft_noboot=1",
+    # The messages overwrite the driver's own message.
+    "echo options softdog soft_noboot=1 >/etc/modprobe.d/softdog.conf && modprobe softdog && echo on >/proc/sys/kernel/printk_devkmsg && "
+    "while dmesg | grep -q softdog; do for i in $(seq 200); do printf '<7>%0900d\\n' 0 >/dev/kmsg; done; done",
+], ids=["by-hand", "configured"])
+def test_a_softdog_that_never_resets_is_not_trusted(lab, cluster, load):
     other, node = lab.nodes
     if cluster.wait_owner(other, "app") is not other:
         other.check("holdfast --wait 90 group move --no-hold app node1", timeout=120)
-    node.put("/etc/modprobe.d/softdog.conf", "options softdog soft_noboot=1\n")
-    node.reboot()
+    node.check(f"systemctl stop holdfastd && rmmod softdog && {load} && systemctl start holdfastd", timeout=300)
     cluster.wait_all()
-    node.wait("the monitor refuses the device", "journalctl -b | grep -q 'its driver has the option soft_noboot'", 120, 2)
+    node.wait("the monitor refuses the device", "holdfast status --verbose | grep -q soft_noboot", 120, 2)
     assert node.check("cat /sys/class/watchdog/watchdog0/state").strip() == "inactive"
     other.wait("the group is not protected", "holdfast status | grep -q 'app is not protected'", 120, 2)
     refused = other.run("holdfast --wait 90 group move --no-hold app node2", timeout=120)
