@@ -15,7 +15,9 @@ START = """
 for hierarchy in /sys/fs/cgroup /sys/fs/cgroup/systemd /sys/fs/cgroup/unified; do
   [ ! -f $hierarchy/cgroup.procs ] || { mkdir -p $hierarchy/$0 && echo $$ >$hierarchy/$0/cgroup.procs; } || exit 1
 done
-mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system && exec /lib/systemd/systemd --user
+mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system || exit 1
+# From systemd 257, root's systemctl uses only this socket, and never the bus.
+ln -s "$XDG_RUNTIME_DIR/systemd/private" /run/systemd/private && exec /lib/systemd/systemd --user
 """
 
 
