@@ -27,6 +27,8 @@ fi
 cp /etc/resolv.conf "$root/etc/resolv.conf"
 [ ! -e /etc/ssl/certs/ca-certificates.crt ] || cp /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/"
 
+unset HOLDFAST_RELEASED  # These packages need the libraries of Debian 12.
+
 if [ $# = 0 ]; then
   # Scripts of packages would set parameters of the kernel, which is this machine's.
   set -- sh -ec 'rm -f build/release/*.deb; ./run test unit; ./run package
