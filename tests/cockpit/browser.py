@@ -56,7 +56,9 @@ class Browser:
             if message.get("method") == "Runtime.exceptionThrown":
                 self.problems.append(message["params"]["exceptionDetails"]["exception"]["description"])
             if message.get("method") == "Log.entryAdded" and message["params"]["entry"]["level"] == "error":
-                self.problems.append(message["params"]["entry"]["text"])
+                entry = message["params"]["entry"]
+                if "/shell/assets/fonts/" not in entry.get("url", ""):  # On Debian 13, Cockpit lacks a font of its own frame.
+                    self.problems.append(f"{entry['text']} {entry.get('url', '')}")
             if message.get("id") == self.number:
                 if "error" in message:
                     raise Failure(f"{method}: {message['error']}")
