@@ -69,8 +69,9 @@ def node(lab):
     node.put("/root/holdfast.ko", kernel_module.build(node.check("uname -r").strip()))
     node.check("modprobe dm_mod; dmsetup create hung --table '0 2048 zero'; dmsetup suspend hung")
     node.check("modprobe nfsd; mount -t nfsd nfsd /proc/fs/nfsd; mkdir -p /run/rpc_pipefs /var/lib/nfs/v4recovery; "
-               "mount -t rpc_pipefs rpc_pipefs /run/rpc_pipefs; rpc.mountd -N 2 -N 3; rpc.nfsd -N 3 -G 10 -L 10 1; "
-               "echo Y >/proc/fs/nfsd/v4_end_grace", timeout=60)  # fmt: skip
+               "mount -t rpc_pipefs rpc_pipefs /run/rpc_pipefs; nfsdcld; rpc.mountd -N 2 -N 3; rpc.nfsd -N 3 -G 10 -L 10 1",
+               timeout=60)  # fmt: skip
+    node.wait("the grace period of NFS is over", "grep -qx Y /proc/fs/nfsd/v4_end_grace", 60)
     return node
 
 
@@ -130,6 +131,8 @@ def test_a_process_that_holds_it(node, disk, holder, figures):
     wanted = outcomes[list(WAYS).index(way)]
     if holder == "ring" and not node.check("uname -r").startswith("6.1."):
         wanted = ENDS  # newer kernels say which file it is
+    if holder == "socket" and config.KERNEL == "backports":
+        wanted = ENDS  # This kernel hides the files of a queued message from modules.
     for _ in range(TRIES):
         outcome, took = _try_process(node, disk, holder)
         if outcome == wanted:
