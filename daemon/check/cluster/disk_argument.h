@@ -17,7 +17,7 @@ bool is_disk_suffix(const std::string& name);
 // With DiskAccess::write, a suffix needs a terminal and excludes --yes. The function then shows the disk, and
 // the caller must ask for confirmation.
 int expand_disk_suffix(Context& context, DiskAccess access, std::string* name);
-// Returns each Device and witness in the commands, as it was typed.
+// Returns each Device and witness in the commands, with its WWN normalized where possible.
 std::vector<std::string> disks_named_in(const std::vector<api::Command>& commands);
 // Warns of each Device in the commands that no node sees.
 void warn_of_absent_disks(Context& context, const std::vector<api::Command>& commands);

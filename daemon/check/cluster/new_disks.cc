@@ -2,7 +2,6 @@
 
 #include <future>
 #include <map>
-#include <optional>
 #include <set>
 
 #include "base/disk_identity.h"
