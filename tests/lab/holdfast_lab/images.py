@@ -107,6 +107,7 @@ cp "$1/usr/share/base-passwd/passwd.master" "$1/etc/passwd"
 cp "$1/usr/share/base-passwd/group.master" "$1/etc/group"
 systemd-sysusers --root="$1"
 ln -s mawk "$1/usr/bin/awk"
+mkdir -p "$1/mnt" "$1/srv" "$1/opt" "$1/usr/local/bin" "$1/usr/local/sbin"
 rm -rf "$1/var/run"
 ln -s /run "$1/var/run"
 /usr/bin/python3 -m compileall -q -s "$1" -p / "$1"/usr/lib/python3.*
