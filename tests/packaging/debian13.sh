@@ -23,6 +23,12 @@ if [ ! -d "$root" ]; then
   mkdir "$root.new/holdfast"
   mv "$root.new" "$root"
 fi
+# The guests get their kernel from these sources, and the module needs its headers.
+cat >"$root/etc/apt/sources.list" <<END
+deb $mirror trixie main
+deb $mirror trixie-updates main
+deb ${HOLDFAST_SECURITY_MIRROR:-http://deb.debian.org/debian-security} trixie-security main
+END
 # Debian 13 reaches the network as this machine does, also behind a proxy with its own CA.
 cp /etc/resolv.conf "$root/etc/resolv.conf"
 [ ! -e /etc/ssl/certs/ca-certificates.crt ] || cp /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/"
