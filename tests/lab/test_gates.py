@@ -29,6 +29,8 @@ def test_a_file_system_lies_on_the_gate(cluster):
 
 def test_a_group_goes_offline_whoever_holds_its_files(cluster, figures):
     node = cluster.nodes[0]
+    # An emulated guest can need more than the default of 1 s to find the holder, and would then kill it.
+    node.check("holdfast --yes resource set files HolderTake=30000 && holdfast --yes --wait 180 group restart records", timeout=240)
     stubborn = "trap '' TERM; exec /root/holder.py write /mnt/records /run/holder"
     node.check(f'systemd-run --quiet --collect --unit holder sh -c "{stubborn}"')
     node.wait("it writes", "grep -q holds /run/holder", 30)
