@@ -74,6 +74,12 @@ Result<std::vector<std::string>> refuse_unsafe_disks(const Context& context,
                                                      const std::vector<api::Command>& commands) {
   const DiskFindings findings = find_unsafe_disks(context, commands);
   if (findings.unsafe.empty()) return findings.warnings;
+  // The hint suggests --force, which would also skip the cluster's own refusals. Return those first.
+  api::WhatIf trial;
+  trial.mutable_commands()->Assign(commands.begin(), commands.end());
+  Context own = context;
+  HOLDFAST_TRY(auto client, connect(own));
+  RETURN_IF_ERROR(client.what_if(trial, service_timeout));
   const Error& first = findings.unsafe.begin()->second;
   return fail(first.code, "Cannot add the disk: " + first.message, 0,
               first.hint + ". To accept the risk, repeat the command with --force");

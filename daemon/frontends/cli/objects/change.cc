@@ -206,14 +206,8 @@ int run(Context& context, api::Command command, const ChangeOptions& o, bool wai
                        C::RESOURCE_OFFLINE, C::RESOURCE_RESTART, C::NODE_PAUSE, C::NODE_STOP}))
     if (const int no = confirm_stopped_groups(context, command)) return no;
   if (command.verb() == C::RESOURCE_CREATE || command.verb() == C::RESOURCE_SET)
-    if (const Status safe = accept_new_disks(context, {command}, o.force); !safe) {
-      // The hint suggests --force, which would also skip the cluster's own refusals. Show those first.
-      api::WhatIf trial;
-      *trial.add_commands() = command;
-      const auto valid =
-          connect(context).and_then([&](auto client) { return client.what_if(trial, service_timeout); });
-      return valid ? report(context, safe.error()) : report_service(context, valid.error());
-    }
+    if (const Status safe = accept_new_disks(context, {command}, o.force); !safe)
+      return report_service(context, safe.error());
   if (command.verb() == C::RESOURCE_SET)
     if (const auto ended = preview_settings(context, command, o.dry_run)) return *ended;
   const int exit_code = run_command(context, command, waits, done, where);
