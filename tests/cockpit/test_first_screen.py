@@ -175,7 +175,7 @@ def test_wording_of_hints(two, desk):
         "Check its cables, then run: holdfast cluster check": "Check its cables, then open the Check view",
         "Check its Device with 'holdfast disk list'. Map the LUN": "Check its Device in the Disks view. Map the LUN",
         "Correct it, then run: holdfast resource restart web-srv": "Correct it, then choose: Restart web-srv…",
-        "Run them now with: holdfast group drill": "Run them now with: Drill web…",
+        "Run the checks now with: holdfast group drill": "Run the checks now with: Drill web…",
         "If this lasts, run on another node: holdfast cluster check": None,
         "Correct the array, then repeat: holdfast cluster check --disk SPARE": None,
         "Run: holdfast group offline web && holdfast group online web": None,

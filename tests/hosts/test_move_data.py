@@ -245,3 +245,9 @@ def test_a_standby_and_the_way_back(site, kind):
     assert site.each(files) == before
     assert site.each(f"systemctl is-active {database.unit}") == ["active"] * 2
     assert site.client.run(f"ping -c 1 -W 1 {database.address}").returncode == 1
+
+
+@long
+def test_the_service_is_protected_when_the_command_returns(site):
+    database, first = ready(PostgreSQL, site)
+    assert f"{database.group} is protected." in first.sh(f"{prepare(database)} && holdfast status")

@@ -112,7 +112,7 @@ constexpr auto finding_kinds = std::to_array<ProblemKind>({
     {finding::alert_untested, Severity::note, "A recipient has never got a test alert."},
     {finding::being_checked, Severity::note,
      "A service is not protected until the checks of a standby finish.",
-     "Run them now with: holdfast group drill"},
+     "Run the checks now with: holdfast group drill"},
     {finding::failover_untested, Severity::note,
      "A service has never moved, or has failed on its previous node."},
     {finding::fencing_test_failed, Severity::warning, "The last fencing test failed."},

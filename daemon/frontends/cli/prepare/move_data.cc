@@ -18,6 +18,7 @@
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_size.h"
 #include "model/codes/codes.h"
+#include "model/health/problem_kinds.h"
 #include "model/health/problem_list.h"
 #include "model/properties/fields.h"
 #include "netaddr/address.h"
@@ -27,6 +28,8 @@
 
 namespace holdfast::cli::prepare {
 namespace {
+
+constexpr Duration readiness_timeout = Duration::seconds(30);
 
 // PostgreSQL does not start with an invalid subnet in pg_hba.conf.
 Result<std::string> parse_clients(const std::vector<std::string>& parameters) {
@@ -212,6 +215,7 @@ class DataMove {
   }
 
   // Without a new check, the status would show the problems of the old configuration for another 20 s.
+  // Returns when the status has the results, so that it tells the user whether the service is protected.
   Status await_readiness() {
     const auto concerns_service = [&](const auto& problem) {
       return core::resource_of(problem) == service_.resource;
@@ -226,9 +230,14 @@ class DataMove {
     const auto is_outdated = [&](const auto& node) {
       return std::ranges::any_of(node.readiness_problems(), concerns_service);
     };
-    for (const Instant deadline = uptime_now() + service_timeout; uptime_now() < deadline;) {
+    const auto is_pending = [&](const api::Warning& finding) {
+      return finding.code() == core::finding::being_checked && finding.group() == service_.group;
+    };
+    for (const Instant deadline = uptime_now() + readiness_timeout; uptime_now() < deadline;) {
       HOLDFAST_TRY(const auto status, client_.overview(service_timeout));
-      if (std::ranges::none_of(status.nodes(), is_outdated)) break;
+      if (std::ranges::none_of(status.nodes(), is_outdated) &&
+          std::ranges::none_of(status.findings(), is_pending))
+        break;
       std::this_thread::sleep_for(std::chrono::milliseconds(200));
     }
     return {};
