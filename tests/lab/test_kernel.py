@@ -224,8 +224,8 @@ def test_a_file_system_is_taken_from_those_who_hold_it(node, grant):
     node.put("/root/holder.py", config.LAB_DIR / "holder.py", mode=0o755)
     node.check(f"mkfs.xfs -f -q {gate} && mount {gate} /mnt", timeout=60)
     for name in HOLDERS:
-        # Nice, because most of them never rest, and what is asked below shares their processor.
-        run = f"systemd-run --quiet --collect --nice=19 --unit holder-{name}"
+        # Most holders never sleep. In one slice, they leave half of the processor to the commands below.
+        run = f"systemd-run --quiet --collect --slice holders --unit holder-{name}"
         node.check(f"rm -f /run/holder-{name}; {run} /root/holder.py {name} /mnt /run/holder-{name}")
     for name in HOLDERS:
         node.wait(f"{name} holds", f"grep -q holds /run/holder-{name}", 30)
