@@ -6,52 +6,15 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
-#include <cstring>
-#include <string_view>
 
 #include "base/io/file_io.h"
 #include "base/io/read_file.h"
 #include "base/strings.h"
-#include "base/system/modprobe.h"
+#include "base/system/watchdog_driver.h"
 #include "base/text/utf8.h"
 
 namespace holdfast::monitor {
-namespace {
-
-bool has_identity(const watchdog_info& info, std::string_view identity) {
-  return std::memcmp(info.identity, identity.data(), identity.size()) == 0 &&
-         info.identity[identity.size()] == 0;
-}
-
-// softdog does not show its options in /sys, but logs them when it loads. Once the kernel has overwritten that
-// message, only the configuration remains.
-bool softdog_ignores_timeout() {
-  constexpr std::string_view prefix = ";softdog: initialized. soft_noboot=";
-  std::string value = module_option("", "softdog", "soft_noboot").value_or("0");
-  const Descriptor kernel_log(open("/dev/kmsg", O_RDONLY | O_NONBLOCK | O_CLOEXEC));
-  std::array<char, 8192> buffer{};
-  // Each read returns one message. EPIPE means that the kernel has overwritten some meanwhile.
-  for (ssize_t size = 0;
-       (size = read(kernel_log.get(), buffer.data(), buffer.size())) > 0 || (size < 0 && errno == EPIPE);) {
-    const std::string_view message(buffer.data(), static_cast<size_t>(std::max<ssize_t>(size, 0)));
-    if (const size_t start = message.find(prefix); start != std::string_view::npos)
-      value = message.substr(start + prefix.size(), 1);
-  }
-  return value != "0";
-}
-
-// Returns the option that makes the driver ignore its timeout, or an empty string.
-std::string option_against_reset(const watchdog_info& info) {
-  if (has_identity(info, "Software Watchdog") && softdog_ignores_timeout()) return "soft_noboot";
-  if (has_identity(info, "IPMI") &&
-      read_file("/sys/module/ipmi_watchdog/parameters/action").value_or("").starts_with("none"))
-    return "action=none";
-  return {};
-}
-
-}  // namespace
 
 Result<WatchdogDevice::Armed> Watchdog::open_device(Duration timeout) {
   const int fd = open(device_.c_str(), O_WRONLY | O_CLOEXEC);
@@ -73,11 +36,12 @@ Result<WatchdogDevice::Armed> Watchdog::open_device(Duration timeout) {
   }
   watchdog_info info{};
   const bool has_info = ioctl(fd, WDIOC_GETSUPPORT, &info) == 0;
-  if (const std::string option = option_against_reset(info); !option.empty()) {
+  const std::string identity(std::begin(info.identity), std::ranges::find(info.identity, 0));
+  if (const Status trusted = check_watchdog_driver(identity); !trusted) {
     disarm();
     return fail(ErrorCode::unsupported,
-                fmt::format("Cannot arm the watchdog {}: its driver has the option {}", device_, option), 0,
-                "Remove the option from /etc/modprobe.d or the kernel's command line, and reboot");
+                fmt::format("Cannot arm the watchdog {}: {}", device_, trusted.error().message), 0,
+                trusted.error().hint);
   }
   if (seconds > wanted)
     warning_ =
@@ -85,8 +49,7 @@ Result<WatchdogDevice::Armed> Watchdog::open_device(Duration timeout) {
                     to_utf8(device_), seconds, wanted, seconds);
   // Without "magic close", the kernel stops the device whenever its descriptor is closed. ipmi_watchdog has
   // that feature, but reports no options.
-  const bool has_magic_close =
-      has_info && ((info.options & WDIOF_MAGICCLOSE) != 0 || has_identity(info, "IPMI"));
+  const bool has_magic_close = has_info && ((info.options & WDIOF_MAGICCLOSE) != 0 || identity == "IPMI");
   return Armed{Duration::seconds(std::max(seconds, 1)), has_magic_close};
 }
 

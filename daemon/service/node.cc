@@ -3,6 +3,8 @@
 #include <filesystem>
 #include "base/io/file_io.h"
 #include "base/io/read_file.h"
+#include "base/strings.h"
+#include "base/system/watchdog_driver.h"
 #include "base/time/clock.h"
 #include "service/host/own_heap.h"
 #include "storage/quorum/open_lun.h"
@@ -58,12 +60,14 @@ core::Protection find_protection(const gates::Grant* grant, const NodeConfig& co
     codes.insert(code::module_lost);
   const std::string& watchdog = config.watchdog.device;
   if (watchdog.empty()) return codes;
-  codes.insert(access(watchdog.c_str(), F_OK) == 0 ? code::watchdog : code::watchdog_missing);
   const std::string name =
       watchdog == "/dev/watchdog" ? "watchdog0" : watchdog.substr(watchdog.rfind('/') + 1);
-  if (codes.contains(code::watchdog) &&
-      read_file("/sys/class/watchdog/" + name + "/nowayout").value_or("").starts_with("1"))
-    codes.insert(code::watchdog_stays_armed);
+  const auto attribute = [&](const char* file) {
+    return std::string(trim(read_file("/sys/class/watchdog/" + name + "/" + file).value_or("")));
+  };
+  const bool is_usable = access(watchdog.c_str(), F_OK) == 0 && check_watchdog_driver(attribute("identity"));
+  codes.insert(is_usable ? code::watchdog : code::watchdog_missing);
+  if (is_usable && attribute("nowayout") == "1") codes.insert(code::watchdog_stays_armed);
   return codes;
 }
 

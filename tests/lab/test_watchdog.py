@@ -16,10 +16,12 @@ from manual import SLOW_SETUP
 LAB = {"nodes": 2, "product": True, "platform": "generic", "boot_words": "lab.server clocksource=acpi_pm", "node_memory": 768, "luns": (64,)}
 IDENTITIES = {"node1": "i6300ESB timer", "node2": "Software Watchdog"}
 TIMEOUT_SECONDS = 15
+SETUP = f"holdfast setup node1 node2 --yes --no-fencing-test --keep-witnesses {SLOW_SETUP}"
 STARTED = "the service starts here"
 SERVICE = f"""#!/bin/sh
 case $1 in start) echo {STARTED} >/dev/ttyS0; touch /run/service;; stop) rm -f /run/service;; *) [ -e /run/service ];; esac
 """
+LOAD_CHIPSET_TIMER = "modprobe lpc_ich && modprobe -b $(cat /sys/bus/platform/devices/iTCO*/modalias)"
 HANGS = {
     # The only processor runs no other process, but the kernel's timers still fire.
     "processes": "echo -1 >/proc/sys/kernel/sched_rt_runtime_us; exec chrt --fifo 99 sh -c 'while :; do :; done'",
@@ -50,9 +52,10 @@ def cluster(lab):
     for node in lab.nodes:
         node.put("/etc/modprobe.d/watchdogs.conf", "blacklist softdog\nblacklist i6300esb\n")
         node.put("/usr/local/bin/service", SERVICE, mode=0o755)
+    # On a server, udev loads the driver of the chipset's timer, which resets nothing in QEMU 7.2. The lab's udev loads no drivers.
+    lab.each(lambda node: node.check(f"{LOAD_CHIPSET_TIMER} && grep -x iTCO_wdt /sys/class/watchdog/watchdog0/identity"))
     first.check("modprobe i6300esb")
-    first.check(f"holdfast setup node1 node2 --yes --portal {lab.storage.portal} --quorum-disk {lab.storage.luns[0].naa} "
-                f"--no-fencing-test --keep-witnesses {SLOW_SETUP}", timeout=900)
+    first.check(f"{SETUP} --portal {lab.storage.portal} --quorum-disk {lab.storage.luns[0].naa}", timeout=900)
     lab.each(lambda node: node.check(f"sed -i 's/^timeout = .*/timeout = {TIMEOUT_SECONDS}/' /etc/holdfast/holdfast.toml && sync"))
     return LabCluster(lab)
 
@@ -70,6 +73,7 @@ def test_the_watchdog_is_armed_after_a_reboot(lab, cluster, name):
     node = lab.machine(name)
     node.reboot()
     assert "is deny-listed" in node.journal("-b -t systemd-modules-load")
+    node.check(f"{LOAD_CHIPSET_TIMER}; test ! -e /sys/module/iTCO_wdt")
     assert_armed(cluster, node)
 
 
@@ -118,20 +122,31 @@ def test_a_hung_node_resets_before_its_group_starts_elsewhere(lab, cluster, figu
     assert cluster.wait_owner(survivor, "app") is survivor and owner.run("test -e /run/service").rc != 0
 
 
-@pytest.mark.parametrize("load", [
-    "modprobe softdog soft_noboot=1",
+@pytest.mark.parametrize("load, cause", [
+    ("modprobe softdog soft_noboot=1", "soft_noboot"),
     # The messages overwrite the driver's own message.
-    "echo options softdog soft_noboot=1 >/etc/modprobe.d/softdog.conf && modprobe softdog && echo on >/proc/sys/kernel/printk_devkmsg && "
-    "while dmesg | grep -q softdog; do for i in $(seq 200); do printf '<7>%0900d\\n' 0 >/dev/kmsg; done; done",
-], ids=["by-hand", "configured"])
-def test_a_softdog_that_never_resets_is_not_trusted(lab, cluster, load):
+    ("echo options softdog soft_noboot=1 >/etc/modprobe.d/softdog.conf && modprobe softdog && echo on >/proc/sys/kernel/printk_devkmsg && "
+     "while dmesg | grep -q softdog; do for i in $(seq 200); do printf '<7>%0900d\\n' 0 >/dev/kmsg; done; done", "soft_noboot"),
+    ("rm -f /etc/modprobe.d/softdog.conf && modprobe -a lpc_ich iTCO_wdt", "iTCO_wdt"),
+], ids=["by-hand", "configured", "chipset"])
+def test_a_watchdog_that_never_resets_is_not_trusted(lab, cluster, load, cause):
     other, node = lab.nodes
     if cluster.wait_owner(other, "app") is not other:
         other.check("holdfast --wait 90 group move --no-hold app node1", timeout=120)
     node.check(f"systemctl stop holdfastd && rmmod softdog && {load} && systemctl start holdfastd", timeout=300)
     cluster.wait_all()
-    node.wait("the monitor refuses the device", "holdfast status --verbose | grep -q soft_noboot", 120, 2)
+    node.wait("the monitor refuses the device", f"holdfast status --verbose | grep -q {cause}", 120, 2)
     assert node.check("cat /sys/class/watchdog/watchdog0/state").strip() == "inactive"
     other.wait("the group is not protected", "holdfast status | grep -q 'app is not protected'", 120, 2)
+    assert "watchdog" not in cluster.status(other)["nodes"][1]["protection_codes"]
     refused = other.run("holdfast --wait 90 group move --no-hold app node2", timeout=120)
     assert refused.rc != 0 and "watchdog" in refused.err, refused
+
+
+def test_setup_replaces_the_chipset_timer_of_a_member(lab, cluster):
+    other, node = lab.nodes
+    node.check("test -e /sys/module/iTCO_wdt")
+    assert "systemctl restart holdfastd" in other.check(f"{SETUP} 2>&1", timeout=900)
+    node.check("systemctl restart holdfastd", timeout=300)
+    assert_armed(cluster, node)
+    other.wait("the group is protected", "holdfast status | grep -q 'app is protected'", 120, 2)

@@ -85,7 +85,8 @@ void validate_protection(const CheckedNode& node, const Others& others, CheckRep
                 "Drain the node, then run there: systemctl stop holdfastd && rmmod holdfast && systemctl "
                 "start holdfastd");
   if (protection_of(node).contains(core::protection::watchdog_missing))
-    report->add(node.name, "protection", "The watchdog device set in holdfast.toml does not exist",
+    report->add(node.name, "protection",
+                "The watchdog device set in holdfast.toml does not exist, or may never reset the node",
                 "Correct [watchdog] in /etc/holdfast/holdfast.toml, or load the driver, for example: "
                 "modprobe ipmi_watchdog");
   else if (!protection_of(node).contains(core::protection::watchdog))

@@ -176,10 +176,10 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
            "Load the driver with nowayout=0");
     if (codes.contains(protection::watchdog_missing))
       warn(status, warning::watchdog_missing, {.node = node.name},
-           fmt::format(
-               "node '{}' has no watchdog: the device set in /etc/holdfast/holdfast.toml does not exist",
-               node.name),
-           "Load its driver, and restart holdfastd");
+           fmt::format("node '{}' has no watchdog: the device set in /etc/holdfast/holdfast.toml does not "
+                       "exist, or may never reset the node",
+                       node.name),
+           "Load its driver if it is missing. Then repeat 'holdfast setup', and restart holdfastd");
     const auto readiness_problems = read_readiness_problems(tree, node.key);
     for (const auto& [resource, why] : readiness_problems) {
       auto* readiness_problem = out->add_readiness_problems();

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/system/watchdog_driver.h"
 #include "base/text/shell_word.h"
 #include "frontends/cli/setup/storage.h"
 #include "model/codes/codes.h"
@@ -35,8 +36,9 @@ fi
 grep '^device = "/dev/disk/' "$config.pending"; fact pending
 modprobe -n holdfast; fact module
 test -c /dev/watchdog; fact watchdog_exists
+qemu_timer=$(test -d /sys/module/iTCO_wdt && grep -x "$qemu_vendor" "$vendor_file"); fact qemu_timer
 cut -d' ' -f1 /proc/modules | tac | xargs -r modinfo -n | grep -E '/watchdog/|/ipmi_watchdog' |
-  sed 's,.*/,,; s,\.ko.*,,' | grep -vx watchdog; fact watchdog_drivers
+  sed 's,.*/,,; s,\.ko.*,,' | grep -Ev "^(watchdog${qemu_timer:+|iTCO.*})$"; fact watchdog_drivers
 test -s "$driver_file"; fact driver_at_boot
 grep -x active /sys/class/watchdog/watchdog0/state ||
   find /proc/[0-9]*/fd -lname /dev/watchdog -o -lname /dev/watchdog0 | grep . ||
@@ -199,6 +201,7 @@ void parse_system(Facts& facts, Host* host) {
   host->service_active = facts["active"].ok();
   host->module_installed = facts["module"].ok();
   host->watchdog_exists = facts["watchdog_exists"].ok();
+  host->has_qemu_timer = facts["qemu_timer"].ok();
   host->watchdog_busy = facts["watchdog_busy"].ok();
   if (facts["watchdog_drivers"].ok()) host->watchdog_drivers = split(facts["watchdog_drivers"].text, '\n');
   host->watchdog_driver_at_boot = facts["driver_at_boot"].ok();
@@ -222,6 +225,7 @@ std::string facts_script(const std::vector<std::string>& portals) {
   std::string script = R"sh(exec 2>/dev/null; fact() { printf '\n== %s %s\n' "$1" $?; }; fact start; )sh";
   script += fmt::format("config={} setup_key={} fencing_key={} driver_file={}\n", default_config_path,
                         setup_key, core::test_result::fencing_key, watchdog_driver_file);
+  script += fmt::format("vendor_file={} qemu_vendor={}\n", chipset_vendor_file, qemu_vendor);
   // Unlike "discovery", the mode "discoverydb" keeps an existing discovery record.
   for (const auto& portal : portals)
     script += fmt::format(

@@ -64,6 +64,7 @@ struct Host : ops::CheckedHost {
   bool service_enabled = false, service_active = false, has_ca_key = false;
   bool module_installed = false;
   bool watchdog_exists = false, watchdog_busy = false, watchdog_driver_at_boot = false;
+  bool has_qemu_timer = false;  // iTCO_wdt under QEMU, which `watchdog_drivers` omits
   // The loaded modules, oldest first. Some drivers do not show in sysfs which device is theirs.
   std::vector<std::string> watchdog_drivers;
   bool multipath_active = false, multipath_strict = false;

@@ -58,7 +58,7 @@ Status compare_hosts(const Hosts& hosts, Plan* plan) {
   return {};
 }
 
-void plan_modules(const Host& host, const Options& options, bool has_disks, Plan* plan) {
+void plan_module(const Host& host, bool has_disks, Plan* plan) {
   if (!host.facts.module && host.module_installed)
     plan->steps.push_back(
         {host.name, "load the kernel module", "modprobe holdfast", Step::plain, /*is_optional=*/true});
@@ -67,19 +67,30 @@ void plan_modules(const Host& host, const Options& options, bool has_disks, Plan
         fmt::format("{} has no kernel module, so only reservations stop its writes. Run there: {} && "
                     "{}/package-hook build-module",
                     host.name, install_command("module-tools kernel-headers"), HOLDFAST_HELPER_DIR));
-  if (options.no_watchdog || !host.watchdog.empty() || host.watchdog_busy) return;
-  if (!host.watchdog_exists) {
-    plan->steps.push_back({host.name, "load the software watchdog",
-                           fmt::format("modprobe softdog && echo softdog >{}", watchdog_driver_file),
-                           Step::plain, /*is_optional=*/true});
-  } else if (!host.watchdog_drivers.empty() && !host.watchdog_driver_at_boot) {
-    // The driver may have been loaded by hand.
-    std::string names;
-    for (const auto& driver : host.watchdog_drivers) append_item(names, " ", shell_word(driver));
-    plan->steps.push_back({host.name, "load the watchdog driver at boot",
-                           fmt::format(R"(printf '%s\n' {} >{})", names, watchdog_driver_file), Step::plain,
-                           /*is_optional=*/true});
+}
+
+void plan_watchdog(const Host& host, Plan* plan) {
+  if (host.watchdog_busy && host.watchdog.empty()) return;
+  const auto add_step = [&](const char* purpose, const std::string& command) {
+    plan->steps.push_back({host.name, purpose, command, Step::plain, /*is_optional=*/true});
+  };
+  std::string names;
+  for (const auto& driver : host.watchdog_drivers) append_item(names, " ", shell_word(driver));
+  if (host.has_qemu_timer) {
+    std::string command =
+        "echo blacklist iTCO_wdt >/etc/modprobe.d/holdfast-watchdog.conf && modprobe -r iTCO_wdt";
+    // Only a new device takes over the name /dev/watchdog.
+    if (!names.empty())
+      command += fmt::format(" &&\n{{ test -c /dev/watchdog || {{ modprobe -r {0} && modprobe -a {0}; }}; }}",
+                             names);
+    add_step("turn off QEMU's chipset timer, which may never reset the host", command);
   }
+  if (host.has_qemu_timer ? names.empty() : !host.watchdog_exists && host.watchdog.empty())
+    add_step("load the software watchdog",
+             fmt::format("modprobe softdog && echo softdog >{}", watchdog_driver_file));
+  else if (!names.empty() && !host.watchdog_driver_at_boot)  // The driver may have been loaded by hand.
+    add_step("load the watchdog driver at boot",
+             fmt::format(R"(printf '%s\n' {} >{})", names, watchdog_driver_file));
 }
 
 }  // namespace
@@ -117,7 +128,8 @@ Result<Plan> plan_hosts(const Hosts& hosts, const Options& options) {
       plan.notes.push_back(
           fmt::format("{} does not join after a boot. Run there: systemctl enable holdfastd", host.name));
     plan_firewall(host, addresses, &plan);
-    plan_modules(host, options, uses_disks(hosts, options), &plan);
+    plan_module(host, uses_disks(hosts, options), &plan);
+    if (!options.no_watchdog) plan_watchdog(host, &plan);
   }
   RETURN_IF_ERROR(plan_logins(hosts, options, &plan));
   // An interrupted run can leave a node that has not started. The second plan needs its view of the cluster.

@@ -284,6 +284,21 @@ TEST_F(SetupPlan, LoadsTheWatchdogDriverAtBoot) {
   EXPECT_THAT(first(), testing::Not(HasSubstr("i6300esb")));
 }
 
+TEST_F(SetupPlan, LoadsTheDriverOfAMemberAtBoot) {
+  finish_cluster();
+  hosts[0].watchdog_drivers = {"i6300esb"};
+  hosts[0].watchdog_busy = true;
+  EXPECT_THAT(first(), HasSubstr("' i6300esb >/etc/modules-load.d/holdfast-watchdog.conf"));
+}
+
+TEST_F(SetupPlan, ReplacesTheChipsetTimerOfQemu) {
+  hosts[0].has_qemu_timer = hosts[1].has_qemu_timer = true;
+  hosts[0].watchdog_drivers = {"i6300esb"};
+  EXPECT_THAT(first(), AllOf(HasSubstr("n1# echo blacklist iTCO_wdt"), HasSubstr("modprobe -a i6300esb"),
+                             testing::Not(HasSubstr("n1# modprobe softdog")),
+                             HasSubstr("n2# echo blacklist iTCO_wdt"), HasSubstr("n2# modprobe softdog")));
+}
+
 TEST_F(SetupPlan, LeavesABusyWatchdogAlone) {
   hosts[1].watchdog_busy = true;
   EXPECT_THAT(second(), AllOf(HasSubstr("device = \"\""), HasSubstr("note: No watchdog resets n2")));
