@@ -20,24 +20,24 @@ namespace {
 
 constexpr const char* server = "/proc/fs/nfsd";
 
-// Of a client's states file: "- 0x…: { type: open, …, superblock: "fd:03:12", … }", the device in
-// hexadecimal.
-bool has_open_on(const std::filesystem::path& client, dev_t device) {
-  const std::string wanted = fmt::format("superblock: \"{:02x}:{:02x}:", major(device), minor(device));
-  for (auto& line : read_lines(client / "states"))
-    if (line.find(wanted) != std::string::npos) return true;
-  return false;
-}
-
-void end_clients(dev_t device) {
+// Expires each NFSv4 client that has a state on the device. Each line of a client's file `states` reads
+// `- 0x…: { type: lock, superblock: "fd:03:12", … }`, with the device in hexadecimal. `prefix` selects by the
+// text before the superblock.
+void expire_clients(dev_t device, std::string_view prefix) {
+  const std::string wanted =
+      fmt::format("{}superblock: \"{:02x}:{:02x}:", prefix, major(device), minor(device));
   for (const auto& client : entries_of(std::string(server) + "/clients"))
-    if (has_open_on(client, device)) std::ofstream(client / "ctl") << "expire\n" << std::flush;
+    if (read_file(client / "states").value_or("").find(wanted) != std::string::npos)
+      std::ofstream(client / "ctl") << "expire\n" << std::flush;
 }
 
 // The kernel can drop locks and open files only for a whole file system, not for one export.
 void release_state(const std::string& path, dev_t device) {
+  // From Linux 6.9, a revoked lock stays with its client, and points to an inode that the unmount frees. The
+  // kernel crashes when it inspects that lock at the end of the client's lease.
+  expire_clients(device, "type: lock, ");
   std::ofstream(std::string(server) + "/unlock_filesystem") << path << "\n" << std::flush;
-  end_clients(device);
+  expire_clients(device, "");  // Earlier kernels revoke no NFSv4 state.
 }
 
 // Uses only the mount table, because the file system of another export may hang.

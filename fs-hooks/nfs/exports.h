@@ -16,8 +16,9 @@ namespace holdfast::fs {
 std::vector<Export> find_exports(dev_t device);
 
 // Takes the export back, and with the last export of a file system also the locks and open files there.
-// Clients see a stale file handle until it is exported again, here or elsewhere. Kernels before 6.9 can only
-// end a client as a whole: it reopens its files on other exports, but loses its locks there.
+// Clients see a stale file handle until it is exported again, here or elsewhere. An NFSv4 client
+// with a lock there is expired as a whole, and before Linux 6.9 also a client with an open file. That client
+// reopens its files on other exports, but loses its locks there.
 Status end_export(const Export& exported, dev_t device, Duration limit, const KeepWaiting& keep_waiting);
 
 // For a dismount: drops the locks and open files of the remaining exports on the device. Returns false if

@@ -76,7 +76,10 @@ def test_locks_of_version_4_survive_a_slow_nfsdcld(cluster):
     for prepare in "rm -f", "test -f":
         owner, other = cluster.owner_and_other(GROUP)
         owner.wait("the client is on record", "test -z \"$(grep -L ^v4-client /srv/nas/.holdfast-nfs-locks-* 2>&1)\"")
+        owner.check("grep -q 'type: lock, superblock' /proc/fs/nfsd/clients/*/states")
         other.check(f"{prepare} /var/lib/nfs/nfsdcld/main.sqlite && holdfast --wait 120 group move --no-hold {GROUP} {other.name}", timeout=150)
+        # From Linux 6.9, a remaining lock crashes the kernel 90 s later.
+        assert "type: lock" not in owner.run("cat /proc/fs/nfsd/clients/*/states").out
         goes_on(cluster)
         assert "BlockingIOError" in other.run("python3 /root/lock.py /srv/nas/four/locked 0").err, "the client has lost its lock"
         other.check(f"rm {DROP_IN} && systemctl daemon-reload", timeout=90)
