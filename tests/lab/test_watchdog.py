@@ -12,8 +12,7 @@ from holdfast_lab.cluster import LabCluster
 from manual import SLOW_SETUP
 
 # The cloud kernel has no driver for i6300esb. With lab.server, the nodes keep their root and run systemd-modules-load.
-# On a busy host, a guest can misjudge the rate of its TSC severalfold. The ACPI timer has a fixed rate.
-LAB = {"nodes": 2, "product": True, "platform": "generic", "boot_words": "lab.server clocksource=acpi_pm", "node_memory": 768, "luns": (64,)}
+LAB = {"nodes": 2, "product": True, "platform": "generic", "boot_words": "lab.server", "node_memory": 768, "luns": (64,)}
 IDENTITIES = {"node1": "i6300ESB timer", "node2": "Software Watchdog"}
 TIMEOUT_SECONDS = 15
 SETUP = f"holdfast setup node1 node2 --yes --no-fencing-test --keep-witnesses {SLOW_SETUP}"

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import time
+from pathlib import Path
 
 from . import config, images
 from .platforms import Architecture
@@ -33,6 +35,18 @@ def clock_prefix(divisor: int, origin: float) -> list[str]:
     rate = 1 / divisor
     behind = round((time.time() - origin) * (1 - rate))
     return ["env", "LD_PRELOAD=/usr/$LIB/faketime/libfaketime.so.1", f"FAKETIME=-{behind} x{rate}", "FAKETIME_DISABLE_SHM=1"]
+
+
+def clock_rate_argument(accel: str, divisor: int) -> str:
+    """Returns the kernel argument with the rate of an emulated guest's TSC, which is the host's TSC.
+
+    On a busy host, a guest can measure that rate wrongly by a factor of six, and all its timeouts expire early.
+    """
+    if accel == "kvm" or os.uname().machine != "x86_64":
+        return ""
+    # Unlike "cpu MHz", this value does not follow the processor's present speed. It is twice the rate in MHz.
+    bogomips = re.search(r"^bogomips\s*: ([\d.]+)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
+    return f"tsc_early_khz={round(float(bogomips[1]) * 500 * divisor)}" if bogomips else ""
 
 
 def _kvm_boots(built: images.Images) -> bool:

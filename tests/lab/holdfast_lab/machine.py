@@ -118,6 +118,7 @@ class Machine:
         machine_id = hashlib.sha256(f"holdfast-lab/{self.name}".encode()).hexdigest()[:32]
         words = [
             f"console={self.images.architecture.console} {accelerator.KERNEL_ARGUMENTS}",
+            accelerator.clock_rate_argument(self.accel, self.clock_divisor),
             f"lab.role={self.spec.role} lab.name={self.name} lab.iqn={self.spec.iqn} lab.agents={AGENT_PORTS}",
             "lab.nets=" + ",".join(nic.kernel_argument() for nic in self.spec.nics),
             # Also over reboots the same machine, as one with a disk would be.
