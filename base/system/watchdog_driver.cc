@@ -33,7 +33,7 @@ bool softdog_ignores_timeout() {
 }
 
 Status refuse_option(const std::string& option) {
-  return fail(ErrorCode::unsupported, "its driver has the option " + option, 0,
+  return fail(ErrorCode::unsupported, "the driver has the option " + option, 0,
               "Remove the option from /etc/modprobe.d or the kernel's command line, and reboot");
 }
 
