@@ -2,10 +2,9 @@
 #include <unistd.h>
 #include <filesystem>
 #include "base/io/file_io.h"
-#include "base/io/read_file.h"
-#include "base/strings.h"
 #include "base/system/watchdog_driver.h"
 #include "base/time/clock.h"
+#include "iscsi/block/disk_name.h"
 #include "service/host/own_heap.h"
 #include "storage/quorum/open_lun.h"
 
@@ -62,12 +61,11 @@ core::Protection find_protection(const gates::Grant* grant, const NodeConfig& co
   if (watchdog.empty()) return codes;
   const std::string name =
       watchdog == "/dev/watchdog" ? "watchdog0" : watchdog.substr(watchdog.rfind('/') + 1);
-  const auto attribute = [&](const char* file) {
-    return std::string(trim(read_file("/sys/class/watchdog/" + name + "/" + file).value_or("")));
-  };
-  const bool is_usable = access(watchdog.c_str(), F_OK) == 0 && check_watchdog_driver(attribute("identity"));
+  const std::string directory = "/sys/class/watchdog/" + name;
+  const bool is_usable =
+      access(watchdog.c_str(), F_OK) == 0 && check_watchdog_driver(disk::attribute(directory + "/identity"));
   codes.insert(is_usable ? code::watchdog : code::watchdog_missing);
-  if (is_usable && attribute("nowayout") == "1") codes.insert(code::watchdog_stays_armed);
+  if (is_usable && disk::attribute(directory + "/nowayout") == "1") codes.insert(code::watchdog_stays_armed);
   return codes;
 }
 
