@@ -16,6 +16,7 @@
 #include "base/io/read_file.h"
 #include "base/strings.h"
 #include "base/text/shell_word.h"
+#include "base/text/utf8.h"
 
 namespace holdfast {
 namespace {
@@ -82,7 +83,7 @@ std::string fingerprint_of_public_files(const std::vector<std::string>& paths) {
     if (const std::string checksum = checksum_of(path);
         !checksum.empty() && out.size() < fingerprint_bytes_max)
       append_item(out, " ", checksum + ":" + path);
-  return out;
+  return to_utf8(out);
 }
 
 Result<std::string> fingerprint_of_files(std::vector<std::string> paths) {
@@ -111,7 +112,7 @@ Result<std::string> fingerprint_of_files(std::vector<std::string> paths) {
     append_item(out.size() < fingerprint_bytes_max ? out : rest, " ", checksum + ":" + path);
   }
   if (!rest.empty()) out += fmt::format(" {}:ConfigFiles", crc32c(rest.data(), rest.size()));
-  return out + links;
+  return to_utf8(out + links);
 }
 
 std::string fingerprint_difference(const std::string& owners, const std::string& here,

@@ -1,4 +1,5 @@
 // Compares files below /etc and /usr between nodes. A fingerprint reads "CHECKSUM:PATH ...", and is public.
+// It is valid UTF-8, so that the owner's copy in the database equals the fingerprint of the same files.
 // No function enters another mount, which could hang.
 #pragma once
 

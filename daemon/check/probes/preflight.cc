@@ -14,6 +14,7 @@
 #include "base/published_names.h"
 #include "base/system/distribution.h"
 #include "base/text/shell_word.h"
+#include "base/text/utf8.h"
 #include "check/probes/question.h"
 #include "model/state/readiness.h"
 #include "monitor/runtime/context.h"
@@ -35,7 +36,7 @@ class Answer {
  public:
   explicit Answer(const std::string& path) : fd_(open(path.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC)) {}
   void tell(const std::string& resource, std::string why, bool is_note = false) const {
-    why.resize(std::min(why.size(), why_max));
+    why = to_utf8(why, why_max);
     std::replace(why.begin(), why.end(), '\n', ' ');
     const std::string line = std::string(is_note ? 1 : 0, core::note_line_mark) + resource + "/" + why + "\n";
     if (write(fd_, line.data(), line.size()) < 0)

@@ -59,6 +59,9 @@ TEST(Plugins, TellWhatWouldKeepThemFromStarting) {
   lacks.set_name("Lacks");
   lacks.set_value("two\nlines");
   order("b", "actor");
+  const std::string long_reason(399, 'x');  // The limit of 400 bytes falls into the next character.
+  *order("b2", "actor")->add_parameters() = lacks;
+  asked.mutable_orders(2)->mutable_parameters(0)->set_value(long_reason + "ä");
   order("c", "floating");  // has no such entry point
   order("d", "nosuch");
   order("e", "crashes");
@@ -68,10 +71,12 @@ TEST(Plugins, TellWhatWouldKeepThemFromStarting) {
   std::ofstream(answer).flush();
   const auto done = run_program({MONITOR_PROGRAM, "--preflight", question, answer}, Duration::seconds(20));
   ASSERT_TRUE(done && done->exit_code == 0) << (done ? done->output : done.error().text());
-  EXPECT_EQ(read_text(answer),
-            "a/two lines\n/the helper for the preflight of resource type 'crashes' was killed by signal "
-            "11\nd/the plug-in for resource type 'nosuch' is not installed (Copy the plug-in from another "
-            "node. Find its file there with: holdfast resource-type list)\n");
+  EXPECT_EQ(
+      read_text(answer),
+      "a/two lines\nb2/" + long_reason +
+          "\n/the helper for the preflight of resource type 'crashes' was killed by signal "
+          "11\nd/the plug-in for resource type 'nosuch' is not installed (Copy the plug-in from another "
+          "node. Find its file there with: holdfast resource-type list)\n");
   std::filesystem::remove(question);
   std::filesystem::remove(answer);
 }
