@@ -1,5 +1,6 @@
 """Runs `holdfast setup` on servers with Debian's defaults. Each test continues with the hosts that the previous test left."""
 import json
+import re
 import shlex
 
 import pytest
@@ -93,7 +94,10 @@ def test_a_kill_near_the_end(lab, first, step):
 
 
 def test_the_repeat_gives_the_same_cluster(lab, first):
-    assert "Left for you" not in run(first, command(lab))
+    output, _, left = run(first, command(lab)).partition("Left for you to do:\n")
+    warnings = re.findall(r"^ +(node\d \w+: .*)", output, re.MULTILINE)
+    assert "node1 clock: The clock is not synchronized" in left
+    assert left.splitlines() == [f"  - {warning}" for warning in warnings]
     check_cluster(lab, PAIR)
 
 

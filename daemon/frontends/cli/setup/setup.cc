@@ -319,11 +319,14 @@ class Session {
       });
     const std::string output = join(lines, "\n");
     if (outcome.exit_code != 0 || step.kind == Step::check) print_indented(output);
-    if (outcome.exit_code == 0) return {};
+    if (outcome.exit_code == 0) {
+      if (step.kind == Step::check) keep_warnings(lines);
+      return {};
+    }
     if (step.kind == Step::check) {
       RETURN_IF_ERROR(inspect());
       if (options_.no_fencing_test || !needs_fencing_test(hosts_, options_)) {
-        failures_.emplace_back(
+        notes_.emplace_back(
             "The cluster has failed a check. Correct the findings of: holdfast cluster check");
         return {};
       }
@@ -334,8 +337,16 @@ class Session {
           ErrorCode::io,
           with_reason(failure, context_.json ? output : "the command failed with the output above"), 0,
           "Correct the cause, and repeat the same 'holdfast setup' command. Setup skips the finished steps");
-    failures_.push_back(with_reason(failure, output));
+    notes_.push_back(with_reason(failure, output));
     return {};
+  }
+
+  // A warning of `cluster check` reads "NODE ITEM: TEXT".
+  void keep_warnings(const std::vector<std::string>& lines) {
+    for (const auto& line : lines)
+      if (const auto words = words_of(line);
+          words.size() > 2 && is_in(words[0], options_.hosts) && words[1].ends_with(':'))
+        notes_.push_back(line);
   }
 
   void take_token(std::string* output) {
@@ -348,7 +359,7 @@ class Session {
 
   // A tool can exit with 0 and do nothing, so the final facts must lead to empty plans. Returns their notes.
   Result<std::vector<std::string>> verify() const {
-    auto notes = failures_;
+    auto notes = notes_;
     for (const auto planner : {plan_hosts, plan_cluster}) {
       HOLDFAST_TRY(const Plan rest, planner(hosts_, options_));
       for (const Step& step : rest.steps)
@@ -389,7 +400,7 @@ class Session {
   Hosts hosts_;
   std::string chap_, token_, package_;
   ops::Json steps_ = ops::Json::array();
-  std::vector<std::string> failures_;  // Of optional steps.
+  std::vector<std::string> notes_;  // The failures of optional steps, and the warnings of the check.
 };
 
 }  // namespace
