@@ -73,6 +73,18 @@ def test_an_edit_reaches_the_standby_and_serves_the_client(site):
 
 
 @pytest.mark.long
+def test_a_typo_needs_force(site):
+    PostgreSQL(site).protect()
+    n1, n2 = site.nodes
+    path = f"{PostgreSQL.config_directory}/conf.d/memory.conf"
+    n1.write(path, "shared_bufers = 1GB\n", "644")
+    assert "has an error" in refused(n1, "holdfast group copy-config db --yes")
+    assert n2.run(f"test -e {path}").returncode == 1
+    n1.sh("holdfast group copy-config db --yes --force")
+    assert "shared_bufers" in n2.sh(f"cat {path}")
+
+
+@pytest.mark.long
 def test_postgresql_keeps_a_new_login_rule_after_a_power_cut(site):
     database = PostgreSQL(site).protect()
     n1, n2 = site.nodes

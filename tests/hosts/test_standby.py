@@ -176,6 +176,13 @@ def test_a_need_that_the_owner_has_lost(site):
     (MariaDB, "/etc/mysql/mariadb.conf.d/60-own.cnf", "[mysqld]\nmax_conections = 500")])
 def test_a_typo_in_the_configuration_of_every_node(site, kind, path, typo):
     service, owner = kind(site).protect(), site.nodes[0]
+    restart = f"holdfast resource restart {service.resource}"
+    owner.write(path, typo + "\n", "644")
+    for command in restart, f"holdfast group restart {service.group}":
+        refused = site.nodes[1].run(command)
+        assert refused.returncode == 1 and "has an error" in refused.stderr and "--force" in refused.stderr
+    owner.sh(f"rm {path}; {restart}")
+    service.await_protected()
     for node in site.nodes:
         node.write(path, typo + "\n", "644")
     assert any("the configuration of the service has an error" in why for why in drill(service)["why"])

@@ -3,6 +3,7 @@
 #include "core/commands/planner.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/placement/start_hindrance.h"
+#include "model/condition/start_problem.h"
 #include "model/properties/fields.h"
 #include "model/state/storage_stack.h"
 
@@ -56,6 +57,11 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
     // The request would outlast this command while a provider is offline, and stop the dependent groups later.
     if (stays_stopped || !wanted.contains(name)) continue;
     const std::string path = resource_path(name);
+    // The problem may concern the old value of a changed property.
+    if (const auto problem = start_problem_of(tree_, name);
+        !problem.empty() && !command_.force() && tree_.get(path, resource::PendingChanges).empty() &&
+        resource_state(tree_, name, context_.members) == ResourceState::online)
+      return refuse(ErrorCode::busy, problem, "Correct that. To restart it anyway, add --force");
     // The sequence number of the key's last change differs for each request.
     const uint64_t version = tree_.key(path).newest_below;
     edit_.require_key(path).require_unchanged(path, Sequence{version});

@@ -181,8 +181,9 @@ void add_group_verbs(CLI::App* root, Registry& r) {
          group_offline);
   add_prepare_verb(r, group);
   add_copy_config_verb(r, group);
-  change(r, group, "restart", "Restart a group on the same node, which applies changed properties",
-         "  holdfast group restart web", &o, group_restart);
+  v = change(r, group, "restart", "Restart a group on the same node, which applies changed properties",
+             "  holdfast group restart web", &o, group_restart);
+  v->add_flag("--force", o->force, "Restart even if a resource may not start again");
   v = change(r, group, "move", "Move a group to another node. This leaves no lasting preference",
              "  holdfast group move web n2\n  holdfast group move web          to the best possible node", &o,
              group_move);
@@ -245,9 +246,11 @@ void add_resource_verbs(CLI::App* root, Registry& r) {
   v = change(r, resource, "offline", "Stop a resource and its dependents",
              "  holdfast resource offline web-app", &o, resource_offline);
   v->add_flag("--force", o->force, "Stop even the only complete half of a running mirror");
-  change(r, resource, "restart",
-         "Stop and start the resource and its dependents on the same node, which applies changed properties",
-         "  holdfast resource restart web-app", &o, resource_restart);
+  v = change(
+      r, resource, "restart",
+      "Stop and start the resource and its dependents on the same node, which applies changed properties",
+      "  holdfast resource restart web-app", &o, resource_restart);
+  v->add_flag("--force", o->force, "Restart even if a resource may not start again");
   v = change(r, resource, "move", "Move a resource to another group",
              "  holdfast resource move web-app other-group", &o, resource_move);
   v->add_option("GROUP", o->target, "The destination group")->required();

@@ -1,6 +1,7 @@
 #include "ops/nodes/recheck.h"
 
 #include "base/time/clock.h"
+#include "model/condition/start_problem.h"
 #include "model/database/paths.h"
 #include "model/properties/fields.h"
 #include "model/state/group_state.h"
@@ -45,6 +46,30 @@ bool Recheck::is_answered(const core::Tree& tree, const std::string& resource) c
   return !runs ||
          to_number<uint64_t>(published_value(published, published_name::checked)).value_or(number_) >=
              number_;
+}
+
+Result<std::vector<std::string>> current_start_problems(Context& context, client::Client& client,
+                                                        const api::GroupStatus& group) {
+  std::vector<std::string> services, problems;
+  for (const auto& name : group.resources()) {
+    HOLDFAST_TRY(const auto tree, read_database(client, core::resource_path(name)));
+    if (!published_value(tree.get(core::resource_path(name), core::resource::Published),
+                         published_name::checked)
+             .empty())
+      services.push_back(name);
+  }
+  if (services.empty()) return problems;
+  const Recheck recheck(context, group);
+  if (!recheck.problem().empty()) print_warning(context, recheck.problem());
+  for (const auto& name : services) {
+    HOLDFAST_TRY(const auto tree, recheck.await(client, name));
+    const auto state =
+        static_cast<core::ResourceState>(tree.get(core::resource_path(name), core::resource::State));
+    if (auto problem = core::start_problem_of(tree, name);
+        !problem.empty() && state == core::ResourceState::online)
+      problems.push_back(std::move(problem));
+  }
+  return problems;
 }
 
 }  // namespace holdfast::ops

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "holdfast/client.h"
 #include "model/database/tree.h"
@@ -26,5 +27,10 @@ class Recheck {
   Instant deadline_;
   std::string problem_;
 };
+
+// Repeats the owner's checks of the services in a group, and returns the causes for which they would fail to start
+// again. When it returns, the node of `client` has the new results, unless the checks have timed out.
+Result<std::vector<std::string>> current_start_problems(Context& context, client::Client& client,
+                                                        const api::GroupStatus& group);
 
 }  // namespace holdfast::ops

@@ -169,6 +169,19 @@ TEST_F(TakeoverTest, AMoveIsRefusedIfTheGroupMayNotStartAgain) {
   EXPECT_THAT(plan(move.force())->warnings, ElementsAre(HasSubstr("may not start again")));
 }
 
+TEST_F(TakeoverTest, ARestartIsRefusedIfAResourceMayNotStartAgain) {
+  add("db", 1);
+  change(Edit().set(resource_path("db"), resource::Published,
+                    std::vector{std::string(published_name::start_problem) + "=the program is missing"}));
+  for (const auto verb : {C::GROUP_RESTART, C::RESOURCE_RESTART}) {
+    Asked restart(verb, "db");
+    EXPECT_THAT(refusal_of(restart), HasSubstr("may not start again: the program is missing"));
+    EXPECT_TRUE(plan(restart.force()));
+  }
+  change(Edit().set(resource_path("db"), resource::PendingChanges, std::vector<std::string>{"CommandLine"}));
+  EXPECT_TRUE(plan(Asked(C::RESOURCE_RESTART, "db")));
+}
+
 TEST_F(TakeoverTest, APreviewNamesTheMaintenanceThatPreventsAFailover) {
   add("db", 1);
   must(Asked(C::CLUSTER_MAINTENANCE, "group:db").with("Maintenance", "1"));

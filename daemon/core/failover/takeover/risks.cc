@@ -6,6 +6,7 @@
 #include "core/failover/placement/node_failures.h"
 #include "core/failover/placement/start_hindrance.h"
 #include "model/codes/released_text.h"
+#include "model/condition/start_problem.h"
 #include "model/health/problem_list.h"
 #include "model/health/test_results.h"
 #include "model/lun/store.h"
@@ -15,7 +16,6 @@
 #include "model/state/node_maintenance.h"
 #include "model/state/readiness.h"
 #include "model/state/supervised.h"
-#include "proto/published.h"
 
 namespace holdfast::core {
 namespace {
@@ -32,9 +32,8 @@ std::optional<Risk> resource_risk(const Situation& now, const failover::GroupFac
     return Risk{known, Hindrance{Hindrance::Kind::resource_maintenance, group.name, name}.text()};
   if (const auto notes = failover::read_left(tree, name); !notes.empty())
     return Risk{suspected, failover::left_text(tree, now.members, name, notes.front())};
-  if (const auto problem = published_value(key.get(resource::Published), published_name::start_problem);
-      !problem.empty() && state == ResourceState::online)
-    return Risk{known, fmt::format("resource '{}' may not start again: {}", name, problem)};
+  if (auto problem = start_problem_of(tree, name); !problem.empty() && state == ResourceState::online)
+    return Risk{known, std::move(problem)};
   if (auto unsaved = unsaved_warning(tree, name, group.generation); !unsaved.empty())
     return Risk{suspected, std::move(unsaved)};
   if (how != Departure::failure) return std::nullopt;

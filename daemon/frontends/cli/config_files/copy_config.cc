@@ -164,6 +164,7 @@ class ConfigCopy {
               "Correct the files. If those of {} are right, use --from {} instead. To overwrite them, "
               "run: {} --from {} --force",
               endangered, shell_word(endangered), command_line(), shell_word(source_)));
+    if (!nodes.empty() && !options_.force) RETURN_IF_ERROR(check_source());
     if (options_.dry_run) {
       say("Dry run: nothing was changed");
       return exit_ok;
@@ -181,6 +182,16 @@ class ConfigCopy {
     }
     await_readiness();
     return exit_ok;
+  }
+
+  // The other nodes may have the last files with which the service starts.
+  Status check_source() const {
+    const api::GroupStatus& group = *client::find_named(status_.groups(), options_.group);
+    if (group.owner() != source_) return {};
+    HOLDFAST_TRY(const auto problems, current_start_problems(context_, client_, group));
+    if (problems.empty()) return {};
+    return fail(ErrorCode::conflict, problems.front(), 0,
+                fmt::format("Correct that on {}. To copy the files anyway, add --force", source_));
   }
 
   void copy(Target& target) {

@@ -13,6 +13,7 @@
 #include "model/properties/secrets.h"
 #include "ops/input/time_zone.h"
 #include "ops/input/unit_check.h"
+#include "ops/nodes/recheck.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
@@ -226,6 +227,19 @@ int set(Context& context, C::Verb verb, const ChangeOptions& o, const std::strin
   return run(context, make(verb, o), o, false, fmt::format("set properties of {}", what));
 }
 
+// An edit of the configuration often comes directly before a restart, and holdfastd refuses the restart by the
+// owner's last checks. Only root can reach the owner. If the status fails, the command itself reports the cause.
+void repeat_checks(Context& context, const ChangeOptions& o, bool is_group) {
+  if (o.force || context.wait_seconds == 0 || !context.environment.is_root()) return;
+  auto client = connect(context);
+  const auto status = client ? client->overview(service_timeout) : Result<api::Status>(fail(client.error()));
+  if (!status) return;
+  for (const auto& group : status->groups())
+    if (is_group ? group.name() == o.object : is_in(o.object, group.resources()))
+      if (const auto checked = current_start_problems(context, *client, group); !checked)
+        print_warning(context, "Cannot repeat the checks of the owner: " + checked.error().text());
+}
+
 std::string named(const char* kind, const ChangeOptions& o) {
   return std::string(kind) + " '" + o.object + "'";
 }
@@ -336,6 +350,7 @@ int group_offline(Context& c, const ChangeOptions& o) {
   return run(c, make(C::GROUP_OFFLINE, o), o, true, named("group", o) + " is offline");
 }
 int group_restart(Context& c, const ChangeOptions& o) {
+  repeat_checks(c, o, true);
   return run(c, make(C::GROUP_RESTART, o), o, true, "restarted " + named("group", o), place_of(o.object));
 }
 int group_move(Context& c, const ChangeOptions& o) {
@@ -389,6 +404,7 @@ int resource_offline(Context& c, const ChangeOptions& o) {
   return run(c, make(C::RESOURCE_OFFLINE, o), o, true, named("resource", o) + " is offline");
 }
 int resource_restart(Context& c, const ChangeOptions& o) {
+  repeat_checks(c, o, false);
   return run(c, make(C::RESOURCE_RESTART, o), o, true, "restarted " + named("resource", o),
              place_of_resource(o.object));
 }

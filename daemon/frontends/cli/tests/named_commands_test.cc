@@ -148,6 +148,7 @@ TEST(NamedCommands, WhatForceIsAdvisedForTakesIt) {
   const std::map<std::string, std::vector<const char*>> parts = {
       {"start_move", {"group move"}},
       {"accept_move", {"group move"}},
+      {"restart", {"group restart", "resource restart"}},
       {"remove_relations_to_group", {"group delete"}},
       {"check_required_groups", {"group online"}},
       {"node_confirm_off", {"node maintenance"}},
