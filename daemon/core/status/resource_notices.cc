@@ -73,7 +73,7 @@ void add_outage(const Tree& tree, const api::GroupStatus& group, api::Status* st
   const auto add = [&](const std::string& failing, const NodeFailure& outage) {
     *status->add_findings() =
         make_warning(finding::service_failing, {.group = group.name()},
-                     fmt::format("group '{}' has not run for {} s since {}", failing,
+                     fmt::format("group '{}' counts as down until it has run for {} s, because {}", failing,
                                  proven_after.ms() / 1000, outage.cause),
                      "Show the details with: holdfast why group " + shell_word(failing));
   };

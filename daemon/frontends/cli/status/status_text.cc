@@ -16,7 +16,7 @@ void print_problems(std::ostream& out, const core::Health& health, bool verbose)
   size_t count = 0;
   for (const auto& problem : health.problems) {
     if (problem.severity == core::Severity::note || (++count > problems_shown_max && !verbose)) continue;
-    out << problem_line(problem);
+    out << problem_line(health, problem);
     if (!verbose && !problem.details.empty()) out << fmt::format(" (+{} related)", problem.details.size());
     out << "\n";
     if (verbose)
@@ -44,12 +44,18 @@ void print_quorum_summary(std::ostream& out, const api::Status& status, const co
 
 }  // namespace
 
-std::string problem_line(const core::HealthProblem& problem) {
+std::string problem_line(const core::Health& health, const core::HealthProblem& problem) {
+  std::vector<std::string> services;
+  for (const auto& service : health.services) {
+    if (core::severity_of(service.state) != core::Severity::critical) break;
+    if (std::ranges::binary_search(problem.services, service.name)) services.push_back(service.name);
+  }
+  if (services.empty() || problem.severity != core::Severity::critical) services = problem.services;
   std::string text = problem.text;
   if (!text.empty() && text[0] >= 'a' && text[0] <= 'z') text[0] = static_cast<char>(text[0] - 'a' + 'A');
   return in_one_line(fmt::format(
       "{}{}: {}", std::array{"CRITICAL", "WARNING", "Note"}.at(static_cast<size_t>(problem.severity)),
-      problem.services.empty() ? "" : " for " + core::some_names(problem.services), text));
+      services.empty() ? "" : " for " + core::some_names(services), text));
 }
 
 void print_status(std::ostream& out, const api::Status& status, bool verbose) {
@@ -74,7 +80,7 @@ void print_status(std::ostream& out, const api::Status& status, bool verbose) {
     out << in_one_line(with_reason("Phase " + status.phase(), status.phase_reason())) << "\n";
   for (const auto& note : health.problems)
     if (note.severity == core::Severity::note)
-      out << problem_line(note) << ". " << in_one_line(note.next) << "\n";
+      out << problem_line(health, note) << ". " << in_one_line(note.next) << "\n";
 }
 
 }  // namespace holdfast::cli

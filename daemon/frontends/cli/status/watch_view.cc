@@ -176,7 +176,7 @@ std::vector<WatchLine> WatchView::lines(size_t width, size_t height, Instant now
   for (size_t i = 0; i < warnings; ++i)
     add(i + 1 == warnings_shown && health_.problems.size() > warnings
             ? fmt::format("… {} more problems: holdfast cluster status", health_.problems.size() - i)
-            : problem_line(health_.problems[i]),
+            : problem_line(health_, health_.problems[i]),
         look_of(health_.problems[i].severity));
   if (news) add("");
   for (size_t i = 0; i < news; ++i) add(news_[i]);

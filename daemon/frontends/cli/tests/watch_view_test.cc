@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/text/utf8.h"
+#include "frontends/cli/status/status_text.h"
 
 namespace holdfast::cli {
 namespace {
@@ -91,6 +92,15 @@ TEST(WatchView, FitsIntoAnyScreenAndKeepsTheChosenGroupInSight) {
   EXPECT_EQ(view.chosen(), "");
   view.lose("no node responds");
   EXPECT_THAT(text(view, 80, 24, at(2)), HasSubstr("no node responds"));
+}
+
+TEST(ProblemLine, ACriticalProblemNamesOnlyTheServicesThatAreDown) {
+  core::Health health{
+      .services = {{"db", core::ServiceState::down}, {"web", core::ServiceState::not_protected}}};
+  core::HealthProblem problem{core::Severity::critical, "", "no disk", "", {"db", "web"}};
+  EXPECT_EQ(problem_line(health, problem), "CRITICAL for db: No disk");
+  health.services[0].state = core::ServiceState::not_protected;
+  EXPECT_EQ(problem_line(health, problem), "CRITICAL for db and web: No disk");
 }
 
 }  // namespace
