@@ -71,3 +71,33 @@ def test_one_message_for_a_failover_also_from_the_node_that_died():
                 if teller.poll() is None:
                     teller.terminate()
                     assert teller.wait(10) == 0
+
+
+def test_a_crash_of_the_whole_cluster_is_reported_but_a_shutdown_is_not():
+    with Cluster(2) as c:
+        n1, n2 = c.nodes
+        heard, agent = c.folder / "heard", c.folder / "agent"
+        agent.write_text(AGENT.format(heard=heard))
+        agent.chmod(0o755)
+        n1.cli("alert", "add", "own", "--program", str(agent))
+        n1.cli("cluster", "shutdown", "--yes")
+        for node in c.nodes:
+            node.process.wait(60)
+            node.process = None
+        for node in c.nodes:
+            node.start()
+        c.wait_members(c.nodes, 60)
+        assert not any("restarted" in node.cli("events").stdout for node in c.nodes)
+        for node in c.nodes:
+            node.power_loss()
+        for node in c.nodes:
+            node.power_on()
+        c.wait_members(c.nodes, 60)
+        senders = [start(node) for node in c.nodes]
+        try:
+            wait_for("the alert", lambda: lines(heard), 30)
+        finally:
+            for sender in senders:
+                sender.terminate()
+                assert sender.wait(10) == 0
+        assert len(lines(heard)) == 1 and "the whole cluster was down" in lines(heard)[0]

@@ -34,6 +34,11 @@ void Core::on_arbitrated(const ArbitrationResult& result) {
     cause +=
         fmt::format("; retried {}, last error: {}", counted(result.retries, "time"), result.retry_reason);
   event("QUORUM_STATE", "epoch " + std::to_string(result.epoch.value), "", outcome, cause);
+  // In node maintenance, the resources have outlived holdfastd.
+  if (result.outcome == ArbitrationResult::Outcome::won && membership_.forms_after_crash() &&
+      !runs_resources())
+    event("CLUSTER_STATE", "epoch " + std::to_string(result.epoch.value), "", "restarted",
+          "the whole cluster was down, and had not shut down cleanly");
   membership_.on_arbitrated(result, now_);
 }
 void Core::on_rekey_needed(const std::string& reason) {

@@ -187,6 +187,7 @@ void Membership::tick_joining(Instant now) {
   const auto& superblock = quorum_.observation()->head.superblock;
   phase_ = Phase::forming;
   phase_reason_ = "forming the cluster";
+  follows_crash_ = !superblock.orderly_shutdown();
   ArbitrationRequest request;
   const Predecessor last{Epoch{superblock.epoch()}, NodeId{superblock.holder()}};
   // The same key still blocks the LUN after a full wait, without a matching superblock. Its node died after

@@ -174,6 +174,8 @@ class Membership {
   }
 
   Phase phase() const { return phase_; }
+  // True while this node forms the cluster, if the last view did not end on purpose.
+  bool forms_after_crash() const { return phase_ == Phase::forming && follows_crash_; }
   const std::string& phase_reason() const { return phase_reason_; }
   const View& view() const { return view_; }
   bool is_owner() const { return phase_ == Phase::member && view_.owner == self_; }
@@ -319,8 +321,9 @@ class Membership {
   Predecessor found_over_;
   Instant reached_since_;  // Since when this node, outside a view, has been reading the quorum.
   Instant written_since_;  // Since when this node, outside a view, has seen steady writes to the quorum.
-  Instant formed_over_;    // The last disk heartbeat of the silent view that this view replaced.
-  Instant leave_at_;       // When to leave after being pruned or defeated.
+  bool follows_crash_ = false;
+  Instant formed_over_;  // The last disk heartbeat of the silent view that this view replaced.
+  Instant leave_at_;     // When to leave after being pruned or defeated.
   std::string leave_reason_;
   uint64_t lost_epoch_ = 0;
   uint64_t highest_promise_ = 0;  // MEM2, across all regroups of this incarnation.

@@ -25,7 +25,8 @@ std::atomic<bool> stop = false;
 
 api::Subscribe relevant_changes() {
   api::Subscribe wanted;
-  for (const char* kind : {"NODE_REMOVED", "VIEW", "QUORUM_STATE"}) wanted.add_kinds(kind);
+  wanted.set_history(true);  // The cluster may have restarted before this process has connected.
+  for (const char* kind : {"NODE_REMOVED", "VIEW", "QUORUM_STATE", "CLUSTER_STATE"}) wanted.add_kinds(kind);
   for (const char* key : {"alerts", "cluster", "groups", "nodes", "resources"}) wanted.add_keys(key);
   return wanted;
 }
@@ -39,6 +40,7 @@ Status watch(const std::string& socket, Sender& sender, const std::function<void
     const auto event = events.next_event(std::clamp(next - uptime_now(), Duration::milliseconds(1), tick));
     if (!event && event.error().code != ErrorCode::timeout) return fail(event.error());
     if (event) {
+      sender.on_event(*event);
       const bool urgent = sender.measures_failover() || event->kind() == "NODE_REMOVED";
       next = std::min(next, uptime_now() + (urgent ? outage_resolution : event_delay));
     }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <utility>
 
 #include "base/time/clock.h"
 #include "frontends/alerts/state/reports.h"
@@ -27,6 +28,18 @@ bool changes_wait(const api::Status& status) {
          std::ranges::any_of(status.warning_details(), [](const auto& warning) {
            return warning.code() == core::warning::quorum_degraded;
          });
+}
+
+Alert restart_alert(const api::Event& event, const api::Status& status) {
+  std::string epoch = event.object();
+  std::ranges::replace(epoch, ' ', '-');
+  return {
+      fmt::format("cluster/{}/restarted", epoch),
+      Level::error,
+      "warning",
+      "cluster-restarted",
+      fmt::format("cluster {} has restarted on {}: {}", status.cluster_name(), event.node(), event.cause()),
+      "Check the services with: holdfast status\n"};
 }
 
 const Problems& report_in(const AlertStore& store, const std::string& node) {
@@ -56,6 +69,12 @@ Sender::Sender(Options options)
       observer_(options.warning_delay),
       outbox_(options.repeat) {}
 
+void Sender::on_event(const api::Event& event) {
+  if (event.kind() == "CLUSTER_STATE" && event.new_value() == "restarted" &&
+      wall_clock_ms() < event.wall_time_ms() + static_cast<uint64_t>(event_lifetime.ms()))
+    restart_ = event;
+}
+
 Status Sender::poll(client::Client& client) {
   Snapshot snapshot;
   HOLDFAST_TRY(snapshot.status, client.overview(status_timeout));
@@ -70,6 +89,8 @@ Status Sender::poll(client::Client& client) {
   }
   const auto [problems, events] = observer_.observe(status, snapshot.now);
   for (const Alert& event : events) events_.emplace_back(snapshot.now, event);
+  if (const auto restart = std::exchange(restart_, std::nullopt))
+    events_.emplace_back(snapshot.now, restart_alert(*restart, status));
   next_poll_ = std::min(snapshot.now + (measures_failover() ? quick_poll_interval : poll_interval),
                         observer_.next_due());
   HOLDFAST_TRY(snapshot.store, read_alert_store(client));

@@ -24,6 +24,8 @@ class Sender {
 
   // Reads the status and acts on it. After an error, call it again with a new connection.
   Status poll(client::Client& client);
+  // Prepares an alert if the event is a recent restart of the whole cluster.
+  void on_event(const api::Event& event);
   // The latest time for the next poll(). Changes in the cluster and finished deliveries need an earlier one.
   Instant next_poll() const { return next_poll_; }
   bool has_results() const { return sending_ && outbox_.has_results(); }
@@ -56,6 +58,7 @@ class Sender {
   bool unsaved_ = false;
   std::string base_writer_;                        // of the stored state from which `state_` descends
   std::vector<std::pair<Instant, Alert>> events_;  // kept on every node until the database has them
+  std::optional<api::Event> restart_;              // until a member has a status
   std::map<std::string, Instant> absent_since_;    // by id: active alerts whose problem is gone
   std::set<std::string> own_warnings_;             // keys, as of the last withdraw_reports()
   Instant next_poll_, reported_at_;

@@ -19,7 +19,7 @@ constexpr EventKind kinds[] = {
     {"NODE_FENCE", false, "Groups wait for the reset of a node, or the node is being powered off"},
     {"NETWORK_STATE", false, "A network of this node lost or regained its carrier"},
     {"MONITOR_STATE", false, "A resource monitor died"},
-    {"CLUSTER_STATE", false, "This node became ready, or left the cluster"},
+    {"CLUSTER_STATE", false, "This node became ready, left the cluster, or restarted it after a crash"},
     {"REGROUP", false, "The nodes are agreeing on a new membership"},
     {"QUORUM_STATE", false, "The quorum was acquired, lost or unreachable, or needs a new key"},
     {"QUORUM_DEVICE", false, "The quorum has moved to another LUN, or that move failed"},

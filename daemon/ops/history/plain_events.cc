@@ -28,7 +28,8 @@ std::optional<api::Event> PlainEvents::rewrite(api::Event event) {
   const std::string& kind = event.kind();
   if (kind == "REGROUP" || kind == "QUORUM_STATE" || kind == "CLUSTER_STATE")
     event.set_cause(plain_cause(event.cause(), names_));
-  if (kind == "REGROUP" || (kind == "CLUSTER_STATE" && event.new_value() == "ready"))
+  if (kind == "REGROUP" ||
+      (kind == "CLUSTER_STATE" && is_in(event.new_value(), std::array{"ready", "restarted"})))
     event.set_object("cluster");
   if (kind == "QUORUM_STATE") event.set_object("quorum");
   if (kind == "NODE_REMOVED") event.clear_cause();  // This is only the phase of the reporting node.

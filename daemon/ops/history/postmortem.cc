@@ -71,6 +71,18 @@ class Story {
                            : fmt::format("{} failed on {}: {}", event.object, event.node, event.cause);
   }
 
+  // A crash of the whole cluster is the cause unless the old owner has reported the group since the restart.
+  bool begin_with_restart(size_t first) {
+    for (size_t i = owner_; i-- > first && !(of_group(events_[i]) && events_[i].node == out_.from);) {
+      if (events_[i].kind != "CLUSTER_STATE" || events_[i].value != "restarted") continue;
+      noticed_us_ = out_.begun_us = events_[i].time_us;
+      out_.counted_from = "the restart of the cluster";
+      out_.first_cause = events_[i].cause;
+      return true;
+    }
+    return false;
+  }
+
   void find_beginning(int64_t placed) {
     noticed_us_ = out_.begun_us = placed;
     out_.counted_from = "the change of its owner";
@@ -85,6 +97,7 @@ class Story {
       if (removed == SIZE_MAX && events_[first - 1].kind == "NODE_REMOVED" &&
           events_[first - 1].object == out_.from)
         removed = first - 1;
+    if (begin_with_restart(removed == SIZE_MAX ? first : removed)) return;
     if (removed == SIZE_MAX) {
       // The failures in a row that ended here.
       for (size_t i = first; i < owner_; ++i)

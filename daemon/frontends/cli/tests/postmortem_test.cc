@@ -50,6 +50,15 @@ TEST(Postmortem, FollowsAPowerLossFromTheFirstSignToTheLastResource) {
   EXPECT_EQ(f.timeline.size(), power_loss().size() - 2);
 }
 
+TEST(Postmortem, BeginsWithTheRestartOfTheClusterOnlyIfTheOldOwnerHasNotReturned) {
+  std::vector<Noted> events = {
+      {1'000'000, "n2", "CLUSTER_STATE", "epoch 5", "", "restarted", "all were down"},
+      {3'000'000, "n2", "GROUP_OWNER", "web", "n1", "n2", "placed"}};
+  EXPECT_EQ(find_failovers(events, known).at(0).first_cause, "all were down");
+  events.push_back({2'000'000, "n1", "RESOURCE_STATE", "disk", "", "Online", ""});
+  EXPECT_EQ(find_failovers(events, known).at(0).first_cause, "placed");
+}
+
 TEST(Postmortem, WithoutTheEventsOfTheNodeThatNoticedItBeginsWithWhatWasTold) {
   auto events = power_loss();
   std::erase_if(events, [](const Noted& event) { return event.node == "n3"; });
