@@ -188,11 +188,29 @@ def test_a_typo_in_the_configuration_of_every_node(site, kind, path, typo):
     assert any("the configuration of the service has an error" in why for why in drill(service)["why"])
     assert service.health()["state"] == "not-protected"
     assert owner.run("holdfast node stop n1").returncode == 1 and service.is_served()
-    assert re.search("upload.conf|shared_bufers|max_conections", owner.sh("journalctl -u holdfastd"))
+    hint = re.search(r"journalctl .*'status 78'", owner.sh("holdfast status"))[0]
+    assert re.search("upload.conf|shared_bufers|max_conections", owner.sh(hint))
     for node in site.nodes:
         node.sh(f"rm {path}")
     assert drill(service)["ready"]
     service.await_protected()
+
+
+@long
+def test_only_login_rules_that_stop_postgresql_count_as_an_error(site):
+    database, owner = PostgreSQL(site).protect(), site.nodes[0]
+    rules = f"{PostgreSQL.config_directory}/pg_hba.conf"
+    site.each(f"echo 'hostssl all all 10.0.0.0/8 scram-sha-256' >>{rules}; cp -p {rules} /root/rules")
+    database.admin(owner, "ALTER SYSTEM SET ssl = off")
+    owner.sh(f"holdfast resource restart {database.resource}")
+    assert drill(database)["ready"]
+    for mistake in f"echo 'host all all 10.0.0.0/8 scram-sha256' >>{rules}", f"chown root:root {rules}":
+        owner.sh(mistake)
+        assert "has an error" in owner.run(f"holdfast resource restart {database.resource}").stderr
+        assert database.health()["state"] == "not-protected" and database.is_served()
+        owner.sh(f"cp -p /root/rules {rules}")
+        assert drill(database)["ready"]
+    assert 'invalid authentication method "scram-sha256"' in owner.sh("journalctl -u holdfastd")
 
 
 @long

@@ -60,8 +60,9 @@ struct UnitInspector::Inspection {
     needs = list_needs(command, unit, running.main_pid, [this] { return !is_cancelled; });
     if (*needs) findings = check_needs(**needs, command, unit, "NODE", uptime_now() + step_timeout);
     if (!*needs && needs->error().code == ErrorCode::corrupt)
-      findings.problems.push_back({ErrorCode::corrupt, 0, "the configuration of the service has an error",
-                                   "Show the error on the owner with: journalctl -u holdfastd"});
+      findings.problems.push_back(
+          {ErrorCode::corrupt, 0, "the configuration of the service has an error",
+           "Show the error on the owner with: journalctl -u holdfastd -r -g 'status 78'"});
     duration = uptime_now() - begun;
   }
 };
