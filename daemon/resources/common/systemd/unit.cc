@@ -149,7 +149,9 @@ Result<Unit> read_state(const std::string& name, Duration limit) {
 }
 
 Status reset_failed(const std::string& name, Duration limit) {
-  return Bus::shared().manage("ResetFailedUnit", name, limit);
+  // systemd unloads an idle unit at any time, and this method does not load it.
+  const Status reset = Bus::shared().manage("ResetFailedUnit", name, limit);
+  return !reset && reset.error().code == ErrorCode::not_found ? Status() : reset;
 }
 
 Result<std::string> start_unit(const std::string& name, const KeepWaiting& keep_waiting) {
