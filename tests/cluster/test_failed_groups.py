@@ -67,6 +67,7 @@ def test_a_failed_group_keeps_its_database_through_retries_and_a_repair():
         wait_for("why names the next retry", lambda: "is retried in" in n1.cli("why", "group", "shop").stdout)
         assert "under repair" in n1.cli("resource", "offline", "helper").stdout
         assert "not retried" in n1.cli("why", "group", "shop").stdout
+        assert "is the owner, and has failed to run the group" in n1.cli("why", "group", "shop").stdout
         n2.sh("rm /run/helper.broken")
         n1.cli("group", "online", "shop")
         assert (programs.find("db"), programs.node_of("helper")) == (database, "n2")

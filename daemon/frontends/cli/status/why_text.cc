@@ -42,7 +42,8 @@ std::vector<std::string> row_of(const api::Explanation& why, const api::NodeReas
                                 const api::Status& status) {
   const auto* group = client::find_named(status.groups(), why.group());
   std::string problem = node.problem();
-  if (group != nullptr && node.node() == why.owner() && group->state_text() == "Failed") problem = node.why();
+  if (group != nullptr && node.node() == why.owner() && group->state_text() == "Failed")
+    problem = node.can() ? "is the owner, and has failed to run the group" : node.why();
   if (group != nullptr && node.node() != why.owner() && !why.has_protection() && node.can() &&
       group->state_text() == "Online" && !group->parallel() && group->instance_of().empty())
     problem = group->standby_problem();
