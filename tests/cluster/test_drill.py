@@ -6,6 +6,7 @@ import json
 import pytest
 from hfcluster import Cluster, ip_in, wait_for
 from standby import FAULTS, planted, shop
+from support import ROOT
 
 
 @pytest.fixture(scope="module")
@@ -33,6 +34,27 @@ def test_it_names_an_address_that_another_machine_has_taken(two):
     assert "address 10.99.1.78 is in use by" in found(two)
     ip_in(two.switch, "addr", "del", "10.99.1.78/24", "dev", "br-a")
     assert found(two) == ""
+
+
+def test_a_new_address_that_another_machine_has_needs_force(two):
+    n1, n2 = two.nodes
+    create = ("resource", "create", "vip", "--group", "vip", "--type", "ip-address")
+    template = str(ROOT / "packaging/templates/address.toml")
+    n1.cli("group", "create", "vip")
+    assert "has it" in n1.cli(*create, "Address=10.99.1.254/24", check=False).stderr
+    assert "has it" in n1.cli("group", "create", "t", "--template", template, "Address=10.99.1.254", "Unit=t", "--yes", check=False).stderr
+    assert "--force" not in n1.cli(*create, f"Address={n2.address['a']}", check=False).stderr
+    n1.cli(*create, "Address=10.99.1.90")
+    n1.cli("group", "online", "vip")
+    for node in two.nodes:
+        node.cli("resource", "set", "vip", "Address=10.99.1.90")
+    assert "has it" in n1.cli("resource", "set", "vip", "Address=10.99.1.254", check=False).stderr
+    assert "no network interface 'frnt'" in n1.cli("resource", "set", "vip", "Network=frnt", "--dry-run").stderr
+    assert "no network interface" not in n1.cli("resource", "set", "vip", "Network=a", "--dry-run").stderr
+    assert "no address in the subnet" in n1.cli("resource", "set", "vip", "Address=10.99.9.90", "--dry-run").stderr
+    n1.cli("group", "offline", "vip")
+    n1.cli("resource", "set", "vip", "Address=10.99.1.254", "--force")
+    n1.cli("group", "delete", "vip", "--force", "--yes")
 
 
 def test_a_number_is_no_user_of_a_program(two):

@@ -149,6 +149,19 @@ def test_a_newer_file_needs_force(nodes, file):
 
 
 @pytest.mark.long
+def test_mistyped_properties_cause_no_false_advice(nodes):
+    n1 = nodes[0]
+    expect_drill(n1, "app", True)
+    assert "no unit 'ap'" in n1.sh("holdfast resource set app-service Unit=ap --dry-run 2>&1")
+    assert "no unit" not in n1.sh("holdfast resource set app-service Unit=app --dry-run 2>&1")
+    assert "restart" not in n1.sh("holdfast resource set app-service ConfigFiles=/etc/absent 2>&1")
+    try:
+        assert "the owner has" not in n1.run("holdfast group drill app").stdout
+    finally:
+        n1.sh("holdfast resource set app-service ConfigFiles=/etc/app,/etc/app.conf")
+
+
+@pytest.mark.long
 def test_from_names_another_source(nodes):
     n1, n2, n3 = nodes
     n2.sh("echo second >/etc/app/a.conf")

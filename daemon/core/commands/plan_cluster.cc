@@ -16,6 +16,10 @@ namespace holdfast::core {
 Status Planner::cluster_set() {
   if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property was given");
   for (const auto& p : command_.properties()) RETURN_IF_ERROR(set_property(Scope::cluster, {}, "cluster", p));
+  if (const std::string path = edited("cluster").get(cluster::BackupFolder);
+      given(cluster::BackupFolder) != nullptr && !path.starts_with('/'))
+    add_remark(fmt::format(
+        "Warning: the daily backup will fail, because BackupFolder '{}' is not an absolute path", path));
   // Timing is validated as a whole, so the unchanged values become preconditions.
   Tree changed;
   RETURN_IF_ERROR(changed.load(tree_.to_proto("cluster")));

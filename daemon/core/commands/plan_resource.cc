@@ -29,7 +29,7 @@ Status Planner::set_dependencies(const std::string& resource, const std::string&
     if (lookup_.in_batch()) continue;
     if (!valid_component(name) || !tree_.exists(resource_path(name)))
       return refuse(ErrorCode::not_found, fmt::format("the dependency '{}' does not exist", name),
-                    fmt::format("Create '{}' first", name));
+                    fmt::format("Check the name with 'holdfast resource list', or create '{}' first", name));
     std::string other = tree_.get(resource_path(name), resource::Group);
     if (other != group)
       return refuse(ErrorCode::invalid_argument,
@@ -86,7 +86,7 @@ Status Planner::check_disk_is_free(const std::string& resource, const std::strin
   if (lookup_.in_batch()) return {};
   if (const auto other = other_with_disk(tree_, resource, device); !device.empty() && !other.empty())
     return refuse(ErrorCode::already_exists, fmt::format("disk '{}' belongs to resource '{}'", device, other),
-                  fmt::format("Move resource '{}' into this group, or delete it", other));
+                  "Choose an unused disk from: holdfast disk list");
   return {};
 }
 
@@ -163,7 +163,7 @@ Status Planner::check_address_is_free(const std::string& resource, const std::st
     if (parse_ip(tree_.get(parameters_path(other), ip_address::Address)) == wanted)
       return refuse(ErrorCode::already_exists,
                     fmt::format("address {} belongs to resource '{}'", address, other),
-                    fmt::format("Move resource '{}' into this group, or delete it", other));
+                    "Choose an unused address");
   }
   for (const auto& node : all_nodes(tree_))
     for (const auto& own : tree_.get(node.key, node::Addresses))
@@ -377,6 +377,9 @@ Status Planner::resource_set() {
   rely_on(key, resource::Type);
   RETURN_IF_ERROR(set_resource_properties(object_, tree_.get(key, resource::Group),
                                           tree_.get(key, resource::Type), false));
+  if (given(filesystem::MountPoint) != nullptr && tree_.get(key, resource::Type) == filesystem::type_name &&
+      wanted_online(tree_, object_) && !context_.whole_configuration && !context_.stored && !command_.force())
+    RETURN_IF_ERROR(check_can_start(std::string(filesystem::type_name)));
   const auto before = tree_.get(key, resource::PendingChanges);
   std::set<std::string> pending(before.begin(), before.end());
   bool changes_online = false;

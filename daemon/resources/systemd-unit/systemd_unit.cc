@@ -415,8 +415,8 @@ class SystemdUnit : public sdk::Instance {
     files_due_ = uptime_now() + (files ? files_every : Duration{});
     if (files && !files->empty()) host_.publish(published_name::unit_files, *files);
     // The preflight reports invalid ConfigFiles.
-    if (const auto sums = fingerprint_of_files(config_files_); sums && !sums->empty())
-      host_.publish(published_name::config_files, *sums);
+    if (const auto sums = fingerprint_of_files(config_files_); sums)
+      host_.publish_if_set(published_name::config_files, *sums);
   }
 
   // Notes it for the sweep; from here on terminate ends it.

@@ -4,7 +4,7 @@ TEXT(systemd_unit, Unit, "", "Name of the systemd service or timer. The default 
 NUMBER(systemd_unit, StartTimeout, 0, "Timeout for starting the unit. With 0, only TimeoutStartSec applies", .range(0, 86400000).in("ms"))
 NUMBER(systemd_unit, StopTimeout, 0, "Time until a stopping unit is killed. With 0, only TimeoutStopSec applies", .range(0, 86400000).in("ms"))
 BOOLEAN(systemd_unit, CompareFiles, true, "Whether to warn if the unit files on a node differ from those on the owner", .from_level(3))
-LIST(systemd_unit, ConfigFiles, "Files and directories below /etc or /usr that must be equal on all nodes; the drill compares them")
+LIST(systemd_unit, ConfigFiles, "Files and directories below /etc or /usr that must be equal on all nodes; the drill compares them", .at_once())
 TEXT(systemd_unit, DataDirectoryCommand, "", "Command that prints the data directory; the unit starts only if that is on a file system in Dependencies")
 TEXT(systemd_unit, NeedsCommand, "", "Command that lists the locales, files and version that the running service needs on each node. If empty, Holdfast's script for this unit is used", .at_once().from_level(6))
 NUMBER(systemd_unit, PackageTimeout, 120, "How long the unit waits after a package update has stopped it. The group then moves, or starts in place", .range(0, 86400).in("s").at_once().from_level(6))

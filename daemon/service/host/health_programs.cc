@@ -30,6 +30,9 @@ HealthRun run_health_program(const core::HealthCheck& check, const std::string& 
   std::string output = outcome ? outcome->output : outcome.error().text();
   if (uptime_now() - begun >= check.interval * 9 / 10 && (!outcome || outcome->exit_code > 128))
     return {fmt::format("times out after {} s", seconds), std::move(output)};
+  constexpr int command_not_found = 127;
+  if (outcome && outcome->exit_code == command_not_found)
+    return {"exits with status 127, which means that a command was not found", std::move(output)};
   return {outcome ? fmt::format("exits with status {}", outcome->exit_code) : "cannot be started",
           std::move(output)};
 }

@@ -324,7 +324,10 @@ TEST(Refusals, Resources) {
                .with("Group", "db")
                .with("Type", "generic-program")
                .with("Dependencies", "y"),
-           "Cannot create resource 'x': the dependency 'y' does not exist (Create 'y' first)"},
+           "Cannot create resource 'x': the dependency 'y' does not exist (Check the name with 'holdfast "
+           "resource list', or create 'y' first)"},
+          {Asked(C::RESOURCE_SET, "fs").with("MountPoint", "srv"),
+           "Cannot set properties of resource 'fs': MountPoint is 'srv', but must be an absolute path"},
           {Asked(C::RESOURCE_SET, "disk").with("Dependencies", "ip"),
            "Cannot set properties of resource 'disk': the dependencies would form a cycle: disk -> ip -> fs "
            "-> disk (Remove one of these dependencies)"},

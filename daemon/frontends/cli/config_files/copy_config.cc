@@ -128,7 +128,11 @@ class ConfigCopy {
   }
 
   Status compare(Target& target) const {
-    HOLDFAST_TRY(auto snapshot, files_.read(target.node, source_files_.roots, false));
+    auto read = files_.read(target.node, source_files_.roots, false);
+    // A node without holdfastd can still get the files.
+    if (!read && client::find_named(status_.nodes(), target.node)->state_text() == "Down")
+      read.error().hint = "The node is down. Repeat the command when it is back";
+    HOLDFAST_TRY(auto snapshot, std::move(read));
     HOLDFAST_TRY(target.differences,
                  differences(source_files_, snapshot, own_addresses(status_, source_files_, snapshot)));
     target.old_archive = std::move(snapshot.archive);

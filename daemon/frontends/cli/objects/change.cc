@@ -4,9 +4,11 @@
 #include "base/text/env_file.h"
 #include "base/text/saved_text.h"
 #include "check/cluster/disk_argument.h"
+#include "check/cluster/new_addresses.h"
 #include "check/cluster/new_disks.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
+#include "frontends/cli/objects/absent_names.h"
 #include "model/database/tree.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
@@ -209,8 +211,13 @@ int run(Context& context, api::Command command, const ChangeOptions& o, bool wai
   if (command.verb() == C::RESOURCE_CREATE || command.verb() == C::RESOURCE_SET)
     if (const Status safe = accept_new_disks(context, {command}, o.force); !safe)
       return report_service(context, safe.error());
-  if (command.verb() == C::RESOURCE_SET)
+  if (!o.force && (command.verb() == C::RESOURCE_CREATE || command.verb() == C::RESOURCE_SET))
+    if (const Status unused = refuse_used_addresses(context, {command}); !unused)
+      return report_service(context, unused.error());
+  if (command.verb() == C::RESOURCE_SET) {
+    warn_of_absent_names(context, command);
     if (const auto ended = preview_settings(context, command, o.dry_run)) return *ended;
+  }
   const int exit_code = run_command(context, command, waits, done, where);
   if (exit_code != exit_ok) return exit_code;
   for (const auto& warning : warnings) print_warning(context, warning);

@@ -6,6 +6,7 @@
 #include "base/text/pasted.h"
 #include "base/text/shell_word.h"
 #include "check/cluster/disk_argument.h"
+#include "check/cluster/new_addresses.h"
 #include "check/cluster/new_disks.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
@@ -79,8 +80,11 @@ int group_from_template(Context& c, const ChangeOptions& o) {
   if (!client) return report_service(c, client.error());
   const auto plan = [&](const core::Tree& present, core::Effects*) -> Result<api::Apply> {
     HOLDFAST_TRY(auto changes, plan_additions(present, *fresh));
-    if (!o.force)
-      RETURN_IF_ERROR(refuse_unsafe_disks(c, {changes.commands().begin(), changes.commands().end()}));
+    if (!o.force) {
+      const std::vector<api::Command> commands(changes.commands().begin(), changes.commands().end());
+      RETURN_IF_ERROR(refuse_unsafe_disks(c, commands));
+      RETURN_IF_ERROR(refuse_used_addresses(c, commands));
+    }
     for (auto& command : *changes.mutable_commands())
       if (o.force && command.verb() == api::Command::RESOURCE_CREATE) command.set_force(true);
     return changes;
