@@ -261,6 +261,8 @@ def test_a_health_program_moves_the_group_only_to_a_healthy_node():
         assert generation(n1) == before
         pids = ",".join(run("ip", "netns", "pids", n2.ns).stdout.split())
         assert run("ps", "-o", "args=", "-p", pids, check=False).stdout.count("sleep 86399") <= 1, "hung programs accumulate"
+        (c.folder / "web-n1").write_text("no-such-command")
+        wait_for("the cause is named", lambda: "a command was not found" in str(problems(n1)), 30)
         (c.folder / "web-n2").write_text("true")
         await_owner(c, n2, 30)
         n1.cli("group", "set", "web", "HealthProgram=")

@@ -52,6 +52,9 @@ def test_a_new_address_that_another_machine_has_needs_force(two):
     assert "no network interface 'frnt'" in n1.cli("resource", "set", "vip", "Network=frnt", "--dry-run").stderr
     assert "no network interface" not in n1.cli("resource", "set", "vip", "Network=a", "--dry-run").stderr
     assert "no address in the subnet" in n1.cli("resource", "set", "vip", "Address=10.99.9.90", "--dry-run").stderr
+    assert "no address in the subnet" not in n1.cli("resource", "set", "vip", "Address=10.99.9.90", "Network=a", "--dry-run").stderr
+    ip_in(two.switch, "addr", "add", "10.99.9.254/24", "dev", "br-a")
+    assert "has it" in n1.cli("resource", "set", "vip", "Address=10.99.9.254", "Network=a", check=False).stderr
     n1.cli("group", "offline", "vip")
     n1.cli("resource", "set", "vip", "Address=10.99.1.254", "--force")
     n1.cli("group", "delete", "vip", "--force", "--yes")

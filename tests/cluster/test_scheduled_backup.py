@@ -34,7 +34,8 @@ def test_backups_are_rotated_and_a_failure_is_told():
         node.cli("cluster", "set", f"BackupFolder={folder}/notes.backup/below")
         assert back_up(check=False).returncode == 1
         assert "the last backup of node 'n1' failed" in warnings()[0]
-        node.cli("cluster", "set", f"BackupFolder={folder}")
+        assert "not an absolute path" in node.cli("cluster", "set", "BackupFolder=backups").stdout
+        assert "Warning" not in node.cli("cluster", "set", f"BackupFolder={folder}").stdout
         back_up()
         assert not warnings()
 

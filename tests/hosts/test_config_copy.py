@@ -99,6 +99,7 @@ def test_postgresql_keeps_a_new_login_rule_after_a_power_cut(site):
     n1.power_cut()
     database.await_served()
     assert site.client.sh(f"psql -qAt -h {database.address} -U postgres app -c 'SELECT current_user'") == "postgres"
+    assert "The node is down" in n2.run("holdfast group copy-config db --yes").stderr
 
 
 @pytest.mark.long

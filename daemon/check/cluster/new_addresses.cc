@@ -19,11 +19,12 @@ std::string value_given(const api::Command& command, std::string_view name) {
   return {};
 }
 
-// Returns the MAC of another machine that answers for the address.
-Result<std::optional<std::string>> find_user(const netaddr::Address& address) {
+// Returns the MAC of another machine that answers for the address. `network` names an interface, or is empty.
+Result<std::optional<std::string>> find_user(const netaddr::Address& address, const std::string& network) {
   HOLDFAST_TRY(const auto own, netaddr::list_addresses());
-  HOLDFAST_TRY(const auto interface,
-               netaddr::find_interface_of_subnet(address, netaddr::prefix_around(address, own)));
+  HOLDFAST_TRY(const auto interface, network.empty() ? netaddr::find_interface_of_subnet(
+                                                           address, netaddr::prefix_around(address, own))
+                                                     : netaddr::find_interface(network));
   return netaddr::arp_probe(interface, address, {.rivals = false});
 }
 
@@ -50,7 +51,8 @@ Status refuse_used_addresses(Context& context, const std::vector<api::Command>& 
     const std::string typed = value_given(command, core::ip_address::Address.name);
     const auto address = netaddr::Address::parse(trim(typed.substr(0, typed.find('/'))));
     if (!address || address->family != AF_INET) continue;
-    const auto user = find_user(*address).value_or(std::nullopt);
+    const auto user = find_user(*address, trim(value_given(command, core::ip_address::Network.name)))
+                          .value_or(std::nullopt);
     if (!user) continue;
     HOLDFAST_TRY(auto client, connect(context));
     HOLDFAST_TRY(const auto tree, read_database(client, "resources"));

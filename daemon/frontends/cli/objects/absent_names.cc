@@ -26,6 +26,13 @@ bool lacks_subnet(const std::string& typed) {
          netaddr::address_in_subnet(*address, netaddr::prefix_around(*address, *own), *own) == nullptr;
 }
 
+// With the property Network, an address needs no subnet on the node.
+bool names_network(const api::Command& command, const core::Tree& tree) {
+  for (const auto& property : command.properties())
+    if (property.name() == core::ip_address::Network.name) return !trim(property.value()).empty();
+  return !tree.get(core::parameters_path(command.object()), core::ip_address::Network).empty();
+}
+
 struct Absence {
   std::string_view type;  // Other resource types may give the property another meaning.
   std::string object;
@@ -54,7 +61,8 @@ void warn_of_absent_names(ops::Context& context, const api::Command& command) {
     const std::string path = core::resource_path(command.object());
     const auto tree =
         ops::connect(context).and_then([&](auto client) { return ops::read_database(client, path); });
-    if (tree && tree->get(path, core::resource::Type) == absence->type)
+    if (!tree || tree->get(path, core::resource::Type) != absence->type) continue;
+    if (property.name() != core::ip_address::Address.name || !names_network(command, *tree))
       ops::print_warning(context,
                          fmt::format("This machine has no {}. Check {} before you restart the resource",
                                      absence->object, property.name()));
