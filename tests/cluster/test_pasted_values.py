@@ -64,6 +64,12 @@ def test_a_refusal_hides_the_login(node, tmp_path, form):
     assert code != 0 and "***@10.99.1.9" in text and "Example-Secret" not in text, text
 
 
+@pytest.mark.parametrize("login", ["iscsi:/user%Example-Secret@", "user%Example-Secret@", "iscsi://user%Example-Secret/"])
+def test_a_plan_hides_the_login_of_a_mistyped_url(node, login):
+    done = create(node, "nfs", f"Device={login}10.99.1.9/iqn.2026-01.org.example:t/1", "Clients=10.99.1.0/24")
+    assert "create resource 't-disk'" in done.stdout and "Example-Secret" not in done.stdout + done.stderr, done
+
+
 def test_a_pasted_token_and_pin_name_the_witness(cluster, node):
     device = node.json("--config", str(node.config), "witness", "join", f"\u00a0 {cluster.add_outside().token()}")["device"]
     address, pin = device.rsplit("/", 1)

@@ -19,6 +19,8 @@ def test_node_by_node_with_reboots_and_this_one_last():
         plan = machines.holdfast(n1, "cluster", "patch", "--dry-run", "--", "sh", "-c", PATCH)
         assert plan.returncode == 0 and [line.split(":")[0] for line in plan.stdout.splitlines()] == ["n2", "n3", "n1"], plan
         assert "groups move: web to " in plan.stdout and not machines.boots
+        plan = machines.holdfast(n1, "cluster", "patch", "--dry-run", "--", "env", "http_proxy=http://u:s3cret@proxy", "TOKEN=s3cret two", "true")
+        assert "then: env http_proxy=http://***@proxy 'TOKEN=***' true" in plan.stdout, plan
 
         done = machines.holdfast(n1, "--yes", "cluster", "patch", "--no-hold", "--", "sh", "-c", PATCH)
         assert done.returncode == 0, done

@@ -222,7 +222,9 @@ void hide_secrets(api::Command* command) {
     const Value value = hide_parameter(
         p.name(), p.is_list() ? list_value({p.list().begin(), p.list().end()}) : text_value(p.value()));
     *p.mutable_list() = value.list().items();
-    p.set_value(value.text());
+    // A plan also shows the commands that were refused, and their URLs can be malformed.
+    const bool may_have_login = p.name() == physical_disk::Device.name && !holds_mark(value.text());
+    p.set_value(may_have_login ? shown_device(value.text()) : value.text());
   }
 }
 

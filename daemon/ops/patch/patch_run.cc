@@ -11,6 +11,7 @@
 #include "base/version.h"
 #include "holdfast/named.h"
 #include "model/properties/bounds.h"
+#include "model/properties/secret_text.h"
 #include "model/quorum/witnesses.h"
 #include "ops/nodes/preflight.h"
 #include "ops/patch/patch_services.h"
@@ -71,7 +72,7 @@ Error as_refusal_to_patch(const std::string& node, Error error) {
 std::string line_of(const std::vector<std::string>& words) {
   std::string out;
   for (const auto& word : words) append_item(out, " ", shell_word(word));
-  return out;
+  return core::without_secrets_in(out);
 }
 
 void Patch::tell(const std::string& node, const char* step, const std::string& text) const {

@@ -78,7 +78,7 @@ class Patch {
 
 // Waits a limited time for a regroup to finish, then returns the status.
 Result<api::Status> settled_status(Context& c);
-// Returns the words quoted for a shell.
+// Returns the words quoted for a shell, and without secrets. The line is only for display.
 std::string line_of(const std::vector<std::string>& words);
 
 }  // namespace holdfast::ops
