@@ -58,7 +58,8 @@ def test_setup_installs_holdfast_only_from_a_given_package():
         n2.sh("dpkg --purge holdfast && : >/etc/apt/sources.list")
         shutil.copyfile(host_image.package(), site.shared / "holdfast 1.deb")
         setup = f"{SETUP} --yes --witness {token}"
-        for options, cause in (("", "--package FILE"), ("--package '/mnt/holdfast 1.deb' --set HeartbeatTimeout=2s", "HeartbeatTimeoutMs")):
+        for options, cause in (("", "--package FILE"), ("--package cockpit-holdfast_0.5.0_all.deb", "the web page"),
+                               ("--package '/mnt/holdfast 1.deb' --set HeartbeatTimeout=2s", "HeartbeatTimeoutMs")):
             refused = n1.run(f"{setup} {options}")
             assert refused.returncode != 0 and cause in refused.stderr, refused.stderr
         assert "install Holdfast" in n1.run(f"{setup} --package /etc/hostname").stderr

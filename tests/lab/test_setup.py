@@ -61,6 +61,7 @@ def test_refusals_change_nothing(lab, first):
 
 def test_a_wrong_secret_leaves_no_record(lab, first):
     assert "Cannot log in" in run(first, "printf 'username=cluster\\npassword=s3cret-but-wrong' | " + command(lab).replace("/root/chap", "-"), status=1)
+    assert "add --chap-file" in run(first, command(lab).replace("--chap-file /root/chap", ""), status=1)
     assert "No records" in first.run("iscsiadm -m node").err
 
 

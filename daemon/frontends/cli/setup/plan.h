@@ -20,7 +20,8 @@ struct Step {
   std::string purpose;  // Completes "Cannot …".
   std::string command;  // Shell text, which is shown exactly as it runs. It never contains a secret.
   Kind kind = plain;
-  bool is_optional = false;  // Setup reports a failure, and continues.
+  bool is_optional = false;                   // Setup reports a failure, and continues.
+  std::string advice = "Correct the cause.";  // Starts the hint after a failure.
 };
 
 struct Plan {

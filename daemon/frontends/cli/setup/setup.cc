@@ -53,7 +53,13 @@ Status check_options(const ops::Context& context, Options* options) {
     if (!is_plain_name(name) || name.starts_with('-'))
       return refusal(
           fmt::format("Cannot use the name '{}': expected 1 to 63 letters, digits, '-', '.' or '_'", name),
-          "Use plain names, and put the address or port of a host into ~/.ssh/config");
+          name == options->name
+              ? "Choose another --name"
+              : "Use plain names, and put the address or port of a host into ~/.ssh/config");
+  if (base_name(options->package).starts_with("cockpit-"))
+    return refusal(
+        fmt::format("Cannot use --package {}: that is the package of the web page", options->package),
+        "Name the package whose name starts with 'holdfast'");
   if (options->hosts.size() < 2)
     return refusal("Cannot set up a cluster with one host",
                    "Name all present and new nodes: holdfast setup n1 n2");
@@ -333,10 +339,9 @@ class Session {
     }
     const std::string failure = fmt::format("Cannot {} on {}", step.purpose, step.host);
     if (!step.is_optional)
-      return fail(
-          ErrorCode::io,
-          with_reason(failure, context_.json ? output : "the command failed with the output above"), 0,
-          "Correct the cause, and repeat the same 'holdfast setup' command. Setup skips the finished steps");
+      return fail(ErrorCode::io,
+                  with_reason(failure, context_.json ? output : "the command failed with the output above"),
+                  0, step.advice + " Then repeat 'holdfast setup', which skips the finished steps");
     notes_.push_back(with_reason(failure, output));
     return {};
   }

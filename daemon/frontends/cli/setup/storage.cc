@@ -89,6 +89,9 @@ void plan_login(const Host& host, const IscsiPath& path, const std::string& tag,
   const std::string iscsiadm = record_command({path.target, path.portal + group});
   Step step{host.name, "log in to " + path.portal, fmt::format("record() {{ {} \"$@\"; }}\n", iscsiadm)};
   step.is_optional = !is_in(path.portal, options.portals);  // An array can advertise a dead port.
+  step.advice = chap ? "Check the portal, the CHAP file and the access list of the array."
+                     : "Check the portal and the access list of the array. If the array needs CHAP, add "
+                       "--chap-file FILE.";
   if (is_new) step.command += "record -o new && ";
   if (is_new && chap) {  // iscsiadm accepts a secret only as an argument, which every user could see.
     const std::string file = fmt::format("{}/{},{}{}", path.target, address_of(path.portal),
