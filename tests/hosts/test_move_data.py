@@ -250,4 +250,8 @@ def test_a_standby_and_the_way_back(site, kind):
 @long
 def test_the_service_is_protected_when_the_command_returns(site):
     database, first = ready(PostgreSQL, site)
-    assert f"{database.group} is protected." in first.sh(f"{prepare(database)} && holdfast status")
+    assert f"holdfast group prepare {database.group} --move-data" in first.sh("holdfast status")
+    assert "--move-data" in database.health()["next"]
+    database.move_parameters += "' '"  # A pasted value can end with a blank.
+    shown = first.sh(f"{prepare(database)} && holdfast status")
+    assert f"{database.group} is protected." in shown and "has never run" not in shown

@@ -77,6 +77,24 @@ void describe_failover_tests(const Tree& tree, api::Status* status) {
                 "Test it, with a short outage: holdfast group move " + shell_word(unmoved.front()));
 }
 
+// A database of a template is empty until its data has moved, so "bring it online" would be the wrong next step.
+void describe_unprepared_groups(const Tree& tree, api::Status* status) {
+  for (const auto& group : status->groups()) {
+    if (group.generation() != 0 || tree.get(group_path(group.name()), group::PersistentState)) continue;
+    const auto has = [&](const auto& parameter) {
+      return std::ranges::any_of(group.resources(), [&](const std::string& name) {
+        return !tree.get(parameters_path(name), parameter).empty();
+      });
+    };
+    if (has(systemd_unit::DataDirectoryCommand) && has(filesystem::MountPoint))
+      *status->add_findings() = make_warning(finding::never_started, {.group = group.name()},
+                                             fmt::format("group '{}' has never run", group.name()),
+                                             fmt::format("If its disk is empty, run on the node that has the "
+                                                         "data: holdfast group prepare {} --move-data",
+                                                         shell_word(group.name())));
+  }
+}
+
 void describe_fencing_test(const Tree& tree, api::Status* status) {
   const auto tested = split(tree.text(test_result::fencing_key, test_result::nodes), ',');
   std::vector<std::string> untested;
@@ -116,6 +134,7 @@ void describe_protection(const ClusterContext& context, api::Status* status) {
   find_standbys(context, status);
   describe_new_owners(context.wall_ms, status);
   describe_failover_tests(context.tree, status);
+  describe_unprepared_groups(context.tree, status);
   describe_fencing_test(context.tree, status);
   describe_alert_tests(context.tree, status);
 }

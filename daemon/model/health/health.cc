@@ -92,6 +92,8 @@ class Assessor {
             : first_of({own(warning::group_offline), own(warning::unknown)}) != nullptr;
     if (is_wanted && of_cluster(warning::cluster_shutdown) == nullptr) return std::nullopt;
     if (is_wanted) return Assessment{ServiceState::offline, of_cluster(warning::cluster_shutdown)};
+    if (HealthProblem* unprepared = own(finding::never_started))
+      return Assessment{ServiceState::offline, nullptr, "the group has never run", unprepared->next};
     return Assessment{ServiceState::offline, nullptr, "the group is set to stay offline",
                       "Start it with: holdfast group online " + shell_word(group_.name())};
   }

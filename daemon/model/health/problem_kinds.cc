@@ -124,6 +124,8 @@ constexpr auto finding_kinds = std::to_array<ProblemKind>({
      "Follow the progress with: holdfast watch"},
     {finding::network_down, Severity::warning, "A network carries no heartbeats from a member.",
      "Check its cables and switches, then run: holdfast cluster check"},
+    {finding::never_started, Severity::note,
+     "A database has never run in its group, so its data may not be on the disk."},
     {finding::no_alert_recipient, Severity::note, "No recipient gets alerts."},
     {finding::no_standby, Severity::warning, "No other node could take a service."},
     {finding::not_member, Severity::critical, "The answering node is outside the cluster.",

@@ -17,6 +17,7 @@ inline constexpr const char* fencing_test_failed = "fencing-test-failed";
 inline constexpr const char* fencing_untested = "fencing-untested";
 inline constexpr const char* lease_wait = "lease-wait";
 inline constexpr const char* network_down = "network-down";
+inline constexpr const char* never_started = "never-started";
 inline constexpr const char* no_alert_recipient = "no-alert-recipient";
 inline constexpr const char* no_standby = "no-standby";
 inline constexpr const char* not_member = "not-member";

@@ -8,6 +8,7 @@
 #include "base/io/file_io.h"
 #include "base/io/local_socket.h"
 #include "base/stable_id.h"
+#include "base/text/pasted.h"
 #include "base/text/shell_word.h"
 #include "base/text/utf8.h"
 #include "base/time/clock.h"
@@ -36,7 +37,7 @@ Result<std::string> parse_clients(const std::vector<std::string>& parameters) {
   constexpr std::string_view name = "Clients=";
   if (parameters.empty()) return std::string();
   if (parameters.size() == 1 && parameters[0].starts_with(name))
-    if (const auto parts = split(parameters[0].substr(name.size()), '/'); parts.size() == 2) {
+    if (const auto parts = split(trim_pasted(parameters[0].substr(name.size())), '/'); parts.size() == 2) {
       const auto address = netaddr::Address::parse(parts[0]);
       const auto prefix = to_number<unsigned>(parts[1]);
       if (address && prefix && *prefix <= address->prefix_max())

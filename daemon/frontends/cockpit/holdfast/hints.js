@@ -3,6 +3,7 @@ import { groupActions, maintenanceAction, nodeActions, resourceActions } from ".
 import { el } from "./dom.js";
 import { drill } from "./drill.js";
 import { addResource, editProperties } from "./edit.js";
+import { prepareStorage } from "./prepare.js";
 
 /** @typedef {import("./types.js").Page} Page */
 /** @typedef {{label: string, path?: string[], act?: () => void}} Control A link has `path`, and a button has `act`. */
@@ -69,6 +70,10 @@ function buttonFor(page, [noun, verb, ...rest], subject) {
     if (command === "resource create --help" && subjectGroup)
         return { label: `Add a resource to ${subject}…`, act: () => addResource(page, subjectGroup) };
 
+    const unprepared = noun === "group" && verb === "prepare" && rest[1] === "--move-data" && status.groups.find(group => group.name === rest[0]);
+    if (unprepared && cluster.isRoot)
+        return { label: "Prepare storage…", act: () => prepareStorage(page, unprepared) };
+
     // The buttons have no equivalent for options such as --force.
     const [name = subject, target] = rest;
     if (rest.length > (verb === "move" ? 2 : 1) || target?.startsWith("--"))
@@ -110,7 +115,7 @@ export function hintView(page, hint, subject = "") {
                 return [];
             parts.push(before.replace(/\bwith:? $/, "in ").replace(/\brun:? $/, "open "), el("a", { href }, control.label));
         } else {
-            parts.push(before.replace(/\brun:? $/, "choose: "), el("button", { type: "button", class: "link", onclick: control.act }, control.label));
+            parts.push(before.replace(/\brun\b([\w ]*):? $/, "choose$1: "), el("button", { type: "button", class: "link", onclick: control.act }, control.label));
         }
     }
     return [...parts, hint.slice(done)].filter(Boolean);

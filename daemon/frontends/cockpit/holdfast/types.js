@@ -52,6 +52,7 @@
  * @property {Status} status
  * @property {Date} seen When the status was read.
  * @property {boolean} mayChange
+ * @property {boolean} isRoot
  * @property {Map<string, Departure>} departures By the name of the node.
  * @property {unknown} trouble Why the status is outdated, or null.
  * @property {Map<string, Record<string, {v: any}>>} groupValues The database values of each group.
