@@ -28,9 +28,9 @@ def gate_of(cluster, node, lun):
     return node.wait("udev names the gate", f"ls /dev/mapper/*{cluster.lab.storage.identity(lun)[:13]}*").strip()
 
 
-def disk_only_group(cluster, node, lun):
+def disk_only_group(cluster, node, lun, options=""):
     node.check("holdfast group create lone PersistentState=0 && holdfast resource create lone --group lone --type physical-disk "
-               f"Device={cluster.lab.storage.identity(lun)} RestartAction=0")
+               f"Device={cluster.lab.storage.identity(lun)} RestartAction=0 {options}")
 
 
 def test_probe_and_checks(cluster):
@@ -54,7 +54,7 @@ def test_the_quorum_has_its_own_connections(cluster):
 
 def test_the_quorum_is_not_taken_as_a_data_disk(cluster):
     node = cluster.nodes[0]
-    disk_only_group(cluster, node, QUORUM)
+    disk_only_group(cluster, node, QUORUM, "--force")
     node.run("holdfast --wait 60 group online lone", timeout=90)
     assert "contains a Holdfast quorum" in resource(cluster, node, "lone")["message"]
     node.check("holdfast --wait 60 group offline lone && holdfast group delete --yes --force lone", timeout=90)

@@ -113,6 +113,11 @@ def test_a_finished_cluster_stays_unchanged(lab, first):
     assert (state(), lab.storage.lun_image(1).stat().st_mtime_ns) == before
 
 
+def test_the_quorum_disk_is_refused_as_a_data_disk(lab, first):
+    template = f"holdfast group create x --yes --template nfs Address=10.77.1.120 Clients=10.77.1.0/24 Device={lab.storage.luns[0].naa}"
+    assert "holds the quorum" in run(first, template, status=1)
+
+
 def test_a_third_node_joins_while_a_group_runs(lab, first):
     first.check("holdfast group create job PreferredOwners=node1 && holdfast resource create job --group job --type generic-program "
                 "'CommandLine=/bin/sleep 1d'", timeout=120)

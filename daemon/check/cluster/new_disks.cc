@@ -6,6 +6,7 @@
 
 #include "base/disk_identity.h"
 #include "check/cluster/disk_argument.h"
+#include "holdfast/named.h"
 #include "iscsi/block/disk_name.h"
 #include "ops/nodes/preflight.h"
 #include "ops/session/service.h"
@@ -40,6 +41,23 @@ Result<ErrorsByDisk> ask_about_disks(Context context, const std::string& node, b
   return found;
 }
 
+bool changes_quorum(const api::Command& command) {
+  return command.verb() == api::Command::QUORUM_REPLACE ||
+         client::find_named(command.properties(), "Witnesses") != nullptr;
+}
+
+// holdfastd compares only the names, and the quorum often has a path below /dev/disk/by-id.
+ErrorsByDisk find_quorum_disks(const api::QuorumStatus& quorum, const std::set<std::string>& identities) {
+  std::vector<std::string> devices = {quorum.device()};
+  for (const auto& witness : quorum.witnesses()) devices.push_back(witness.device());
+  ErrorsByDisk found;
+  for (const auto& device : devices)
+    if (const auto identity = disk::identify(device); identity && identities.contains(*identity))
+      found[*identity] = {ErrorCode::busy, 0, fmt::format("disk {} holds the quorum", *identity),
+                          "Choose an unused disk from 'holdfast disk list'"};
+  return found;
+}
+
 DiskFindings find_unsafe_disks(const Context& context, const std::vector<api::Command>& commands) {
   std::set<std::string> identities;
   // Holdfast has its own session to a URL.
@@ -56,6 +74,8 @@ DiskFindings find_unsafe_disks(const Context& context, const std::vector<api::Co
       answers[node.name()] = std::async(std::launch::async, ask_about_disks, own, node.name(),
                                         node.name() == status->node_name(), std::cref(identities));
   DiskFindings findings;
+  if (std::ranges::none_of(commands, changes_quorum))
+    findings.unsafe = find_quorum_disks(status->quorum(), identities);
   for (auto& [node, answer] : answers) {
     if (auto found = answer.get())
       findings.unsafe.merge(*found);
