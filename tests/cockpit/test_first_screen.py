@@ -180,6 +180,7 @@ def test_wording_of_hints(two, desk):
         "Correct the array, then repeat: holdfast cluster check --disk SPARE": None,
         "Run: holdfast group offline web && holdfast group online web": None,
         "If so, run on the node that has the data: holdfast group prepare web --move-data": "If so, choose on the node that has the data: Prepare storage…",
+        "If it already runs, use: holdfast cluster check": "If it already runs, open the Check view",
         "Lift the quarantine with: holdfast node resume n2": None,
         f"Test it with: holdfast group move web {standby}": "Test it with: Move web…",
     }.items():

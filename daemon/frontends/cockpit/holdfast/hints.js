@@ -113,9 +113,11 @@ export function hintView(page, hint, subject = "") {
             const href = page.link(...control.path);
             if (href === page.link(...page.path) && hint === before + found && /^Show [\w ]+ with: $/.test(before))
                 return [];
-            parts.push(before.replace(/\bwith:? $/, "in ").replace(/\brun:? $/, "open "), el("a", { href }, control.label));
+            parts.push(before.replace(/\bwith:? $/, "in ").replace(/\b(run|use):? $/, "open "), el("a", { href }, control.label));
         } else {
-            parts.push(before.replace(/\brun\b([\w ]*):? $/, "choose$1: "), el("button", { type: "button", class: "link", onclick: control.act }, control.label));
+            // A sentence such as "Start it with:" would only repeat the label.
+            const lead = /^(Start|Resume) [\w ]+ with: $/.test(before) ? "" : before.replace(/\brun\b([\w ]*):? $/, "choose$1: ");
+            parts.push(lead, el("button", { type: "button", class: "link", onclick: control.act }, control.label));
         }
     }
     return [...parts, hint.slice(done)].filter(Boolean);

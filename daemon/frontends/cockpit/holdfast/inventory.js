@@ -28,7 +28,7 @@ export function nodesView({ cluster }) {
         key: node.name,
         cells: [node.name,
             el("div", {}, badge(node.state_text), node.maintenance_until_ms > 0 && el("small", {}, `In maintenance until ${dateAndTime(node.maintenance_until_ms)}`)),
-            lines(node.addresses), node.software, node.protection,
+            lines(node.addresses), node.software, node.protection_codes.join(", "),
             lines([absenceView(cluster, node), ...node["obstacles"].map(({ resource, why }) => resource ? `${resource}: ${why}` : why),
                 ...node.connectivity_problems.map(({ groups, why }) => groups.length > 0 ? `${groups.join(", ")}: ${why}` : why)].filter(Boolean))],
     }));

@@ -30,7 +30,7 @@ export function quorumView({ cluster: { status } }) {
     const reach = nodes.map(node => ({ key: node.name, cells: [node.name, badge(node.state_text), node.reaches_lun ? "yes" : "no"] }));
     const witnesses = quorum.witnesses.map(one => ({ key: one.device, cells: [one.device, badge(one.state), one.unreachable_from.join(", "), one.reason] }));
     return [
-        section("Quorum", el("p", {}, badge(quorum.state), " ", quorum.reason), facts(quorum)),
+        section("Quorum", el("p", {}, badge(["held", "observed"].includes(quorum.state) ? "ok" : quorum.state), " ", quorum.reason), facts(quorum)),
         witnesses.length > 0 && section("Witnesses", table("Witnesses", ["Device", "State", "Not reached by", "Reason"], witnesses)),
         quorum.paths.length > 0 && section(`Paths from ${status.node_name}`, pathList(quorum.paths)),
         section("Access by node", table("Access to the quorum", ["Node", "State", "Has access"], reach)),

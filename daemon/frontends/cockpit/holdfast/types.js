@@ -25,7 +25,7 @@
  */
 
 /**
- * @typedef {{id: number, name: string, state: number, state_text: string, addresses: string[], software: string, protection: string,
+ * @typedef {{id: number, name: string, state: number, state_text: string, addresses: string[], software: string, protection_codes: string[],
  *     heartbeat_age_ms: number, maintenance_until_ms: number, "obstacles": {resource: string, why: string}[],
  *     connectivity_problems: {groups: string[], why: string}[]}} Node
  */

@@ -52,7 +52,7 @@ export function someNames(names) {
 export const SECRET_MARK = "(only administrators see it)";
 export const withHiddenSecrets = text => text.replaceAll(SECRET_MARK, "(hidden)");
 
-const GOOD = ["Online", "Up", "held", "observed", "ok", "up", "yes", "current"];
+const GOOD = ["Online", "Up", "ok", "up", "yes", "current"];
 const BAD = ["Failed", "Down", "lost", "FAILED", "unreachable", "down"];
 const QUIET = ["Offline", "parallel", "instance", "not tested"];
 
