@@ -232,8 +232,10 @@ void ProblemList::merge_storage_problems(const api::Status& status) {
     if (cause == nullptr) cause = array;
     if (cause == nullptr) continue;
     merge(of_node(quorum_paths_failed, node.name()), cause);
-    for (auto [login, end] = by_node_.equal_range({login_failed, node.name()}); login != end; ++login)
+    for (auto [login, end] = by_node_.equal_range({login_failed, node.name()}); login != end; ++login) {
       merge(login->second, cause);
+      cause->next = "The logins to the array fail. Show their errors with: holdfast status --verbose";
+    }
   }
   for (const auto& [node, disk, problem] : unready_) {
     if (disk->type() != physical_disk::type_name) continue;

@@ -121,7 +121,8 @@ TEST_F(HealthTest, ADeadArrayIsOneProblem) {
   auto* unready = status_.mutable_nodes(1)->add_readiness_problems();
   unready->set_resource("a");
   unready->set_why("no such disk");
-  EXPECT_EQ(assess_health(status_).problems.size(), 1U);
+  ASSERT_EQ(assess_health(status_).problems.size(), 1U);
+  EXPECT_TRUE(assess_health(status_).problems[0].next.starts_with("The logins to the array fail"));
   warn(&status_, warning::quorum_degraded, {}, "no quorum");
   const Health health = assess_health(status_);
   ASSERT_EQ(health.problems.size(), 1U);
