@@ -47,18 +47,26 @@ def test_it_stops_at_the_first_failure_and_says_how_to_go_on():
         assert refused.returncode == 1 and "Connection refused" in refused.stderr, refused
         n2.folder.joinpath("no-ssh").unlink()
 
-        broken = 'test ! -e "$HERE/broken" || { echo "no space left"; exit 100; }'
+        broken = 'test ! -e "$HERE/broken" || { printf "5%%\\rno space left\\r\\n"; exit 100; }'
         n3.folder.joinpath("broken").touch()
         stopped = machines.holdfast(n1, "--yes", "cluster", "patch", "--no-reboot", "--", "sh", "-c", broken)
         assert stopped.returncode == 1 and "node n3: the command exited with 100; done: n2" in stopped.stderr, stopped
-        assert "n3 | no space left" in stopped.stdout and "--resume" in stopped.stderr
+        assert "n3 | no space left\n" in stopped.stdout and "--resume" in stopped.stderr
         assert {n["name"]: n["state_text"] for n in n1.status()["nodes"]} == {"n1": "Up", "n2": "Up", "n3": "Paused"}
         second = machines.holdfast(n2, "--yes", "cluster", "patch", "--", "true")
         assert second.returncode == 1 and "is at node n3" in second.stderr, second
+        assert "patch run has not finished" in n2.cli("status").stdout
+        make_group(c, "web", 80)
+        n1.cli("group", "move", "--no-hold", "web", "n1")
+        n1.cli("resource", "set", "web-srv", "PossibleOwners=n1,n3")
+        (web,) = n1.status()["health"]["services"]
+        assert "'n3' is paused" in web["cause"] and "patch --resume" in web["next"], web
+        n1.cli("resource", "set", "web-srv", "--unset", "PossibleOwners")
 
         n3.folder.joinpath("broken").unlink()
         rest = machines.holdfast(n1, "--yes", "cluster", "patch", "--resume")
         assert rest.returncode == 0 and "every node is done: n2, n3, n1" in rest.stdout, rest
+        assert "patch run" not in n1.cli("status").stdout
 
 
 @pytest.mark.long

@@ -112,6 +112,13 @@ void describe_fencing_test(const Tree& tree, api::Status* status) {
                 "Test it on an empty LUN: holdfast cluster check --disk SPARE");
 }
 
+// A run that has stopped, as for the reboot of its own node, blocks the next run.
+void describe_patch_run(const Tree& tree, api::Status* status) {
+  if (!tree.text("patch", "Run").empty())
+    add_finding(status, finding::patch_unfinished, "a patch run has not finished",
+                "If it has stopped, continue with: holdfast cluster patch --resume");
+}
+
 void describe_alert_tests(const Tree& tree, api::Status* status) {
   const auto recipients = tree.children("alerts/recipients");
   if (recipients.empty() && !status->groups().empty())
@@ -136,6 +143,7 @@ void describe_protection(const ClusterContext& context, api::Status* status) {
   describe_failover_tests(context.tree, status);
   describe_unprepared_groups(context.tree, status);
   describe_fencing_test(context.tree, status);
+  describe_patch_run(context.tree, status);
   describe_alert_tests(context.tree, status);
 }
 

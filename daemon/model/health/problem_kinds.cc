@@ -131,6 +131,7 @@ constexpr auto finding_kinds = std::to_array<ProblemKind>({
     {finding::not_member, Severity::critical, "The answering node is outside the cluster.",
      "If this lasts, run on another node: holdfast cluster check"},
     {finding::old_monitor, Severity::note, "A node still runs a resource monitor of an earlier release."},
+    {finding::patch_unfinished, Severity::note, "A run of `cluster patch` is in progress, or has stopped."},
     {finding::resource_note, Severity::note,
      "A service runs a replaced program or is hard to track, a standby has another minor version or no LUN "
      "reset, or a check "

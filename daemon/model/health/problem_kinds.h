@@ -22,6 +22,7 @@ inline constexpr const char* no_alert_recipient = "no-alert-recipient";
 inline constexpr const char* no_standby = "no-standby";
 inline constexpr const char* not_member = "not-member";
 inline constexpr const char* old_monitor = "old-monitor";
+inline constexpr const char* patch_unfinished = "patch-unfinished";
 inline constexpr const char* resource_note = "resource-note";
 inline constexpr const char* service_blocked = "service-blocked";
 inline constexpr const char* service_failing = "service-failing";

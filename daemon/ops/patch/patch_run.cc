@@ -67,6 +67,12 @@ Error as_refusal_to_patch(const std::string& node, Error error) {
   return error;
 }
 
+// dpkg ends its lines with a carriage return, and uses more of them to redraw its progress.
+std::string last_overwrite(std::string line) {
+  line.erase(line.find_last_not_of('\r') + 1);
+  return line.substr(line.rfind('\r') + 1);
+}
+
 }  // namespace
 
 std::string line_of(const std::vector<std::string>& words) {
@@ -314,7 +320,7 @@ Status Patch::run_command(const std::string& node) const {
   const bool here = node == own_;
   const auto done =
       follow(here ? record_.command : remote_.command(node, record_.command), here ? without_end : limit(),
-             [&](const std::string& line) { tell(node, "output", line); });
+             [&](const std::string& line) { tell(node, "output", last_overwrite(line)); });
   if (done.late)
     return fail(
         ErrorCode::timeout,

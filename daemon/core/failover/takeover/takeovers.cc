@@ -31,6 +31,13 @@ std::optional<Risk> maintenance_risk(const Tree& tree, NodeId lost) {
               fmt::format("Leave maintenance with: holdfast node maintenance {} --off", name)};
 }
 
+// `cluster patch` records the node that it has paused.
+std::string resume_hint(const Tree& tree, const std::string& node) {
+  return tree.text("patch", "Away") == node
+             ? "Wait for the patch run. If it has stopped, continue with: holdfast cluster patch --resume"
+             : "Resume the node with: holdfast node resume " + node;
+}
+
 }  // namespace
 
 // One departure. The situation counts the supposed moves while this object exists.
@@ -241,9 +248,12 @@ void Takeovers::Loss::judge_destination(const GroupFacts& group, const Admission
   for (const auto& node : question.nodes) {
     if (node.can_take(question.enforced) || node.id == takeover.to || lost_.contains(node.id)) continue;
     const bool is_paused = is_in(node.fitness.unfit, std::array{Unfit::paused, Unfit::draining});
-    risks.insert_or_assign(node.id,
-                           Risk{known, node.fitness.ok() ? node.penalty_text() : node.fitness.text(),
-                                is_paused ? "Resume the node with: holdfast node resume " + node.name : ""});
+    const bool is_drained = is_paused && node.groups == 0;
+    risks.insert_or_assign(node.id, Risk{known,
+                                         node.fitness.ok() ? node.penalty_text()
+                                         : is_drained      ? "is paused"
+                                                           : node.fitness.text(),
+                                         is_paused ? resume_hint(tree_, node.name) : ""});
   }
 
   for (auto& [node, text] : nodes_of_retried_rivals(group.name)) {
