@@ -33,7 +33,7 @@ UNIT_TESTS = {
     **dict.fromkeys(["equal_promise_counts", "votes_without_promise", "votes_over_promise", "higher_epoch_wins", "validates_before_taking",
                      "one_witness_proves", "silent_is_unchanged", "longest_log_wins", "catch_up_shows_epoch_early", "change_needs_one_set",
                      "change_over_any_superblock", "one_log_is_durable", "catch_up_commits", "vote_over_newer_copy", "idle_before_mark",
-                     "idle_after_write", "idle_without_sessions"], ("core_quorum_test", "Majority*")),
+                     "idle_after_write", "idle_without_sessions", "one_log_is_read", "damaged_log_counts"], ("core_quorum_test", "Majority*")),
 }
 
 

@@ -460,6 +460,45 @@ TEST(MajorityLog, ALaterEpochOutranksALongerLog) {
   EXPECT_EQ(third.pending[0].cause(), "acknowledged");
 }
 
+// No witness has marked the update yet, so W17 cannot notice its loss.
+class MajorityLogWithUnmarkedUpdate : public testing::Test {
+ protected:
+  void SetUp() override {
+    first_.recover("bc");
+    first_.append();
+    first_.append("acknowledged");
+    first_.run("bc");
+    ASSERT_TRUE(first_.log.idle());
+    second_.win("ab");
+  }
+  // Lasts longer than the wait for all witnesses (W16).
+  void recover_from(const std::string& reachable) {
+    second_.log.recover(second_.pool.newest(), {.thorough = true}, [](const RecoveredLog&) {});
+    second_.run(reachable, 6000);
+  }
+
+  Devices devices_;
+  Owner first_{devices_, 2}, second_{devices_, 3};
+};
+
+TEST_F(MajorityLogWithUnmarkedUpdate, OneLogIsNotAdopted) {
+  recover_from("a");
+  EXPECT_FALSE(second_.log.ready());
+}
+
+TEST_F(MajorityLogWithUnmarkedUpdate, ADamagedLogDoesNotCount) {
+  for (const uint64_t slot : {0, 1})
+    devices_.at('b').write(checkpoint_offset_bytes + slot * 16 * block_bytes, std::string(block_bytes, 'x'));
+  recover_from("ab");
+  EXPECT_FALSE(second_.log.ready());
+}
+
+TEST_F(MajorityLogWithUnmarkedUpdate, TwoIntactLogsHaveTheUpdate) {
+  recover_from("ab");
+  ASSERT_TRUE(second_.log.ready());
+  EXPECT_EQ(second_.log.last_sequence(), 1U);
+}
+
 // The larger update does not fit into a checkpoint slot.
 TEST(MajorityLog, ACrashAtAnyStepOfCatchingUpLosesNothing) {
   for (const size_t bytes : {size_t{10}, 20 * block_bytes})
