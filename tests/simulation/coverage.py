@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measures how much of the simulated product code the scenarios and random histories reach. `./run test coverage` builds and runs it.
+"""Measures how much of the simulated product code the scenarios, scripts and random histories reach. `./run test coverage` builds and runs it.
 
     coverage.py [--histories N] [--jobs N] [--list FILE]
     coverage.py --reuse [--list FILE]              evaluate the profile of the last run again
@@ -106,8 +106,9 @@ def play(histories: int, jobs: int) -> None:
     for old in PROFILE.parent.iterdir():
         old.unlink()
     runs = [["--mixed", "--expected", ROOT / "tests/expected_failures", "--count", str(histories // 2)], ["--count", str(histories // 2)],
-            ["--scenario", ROOT / "tests/simulation/scenarios"], *([preset, "--count", str(histories // 10)] for preset in PRESETS)]
-    environment = dict(os.environ, LLVM_PROFILE_FILE=str(PROFILE.parent / "%p.profraw"))
+            ["--scenario", ROOT / "tests/simulation/scenarios"], *([preset, "--count", str(histories // 10)] for preset in PRESETS),
+            *(["--script", script] for script in sorted((ROOT / "tests/simulation/scripts").glob("*.sim")))]
+    environment = dict(os.environ, LLVM_PROFILE_FILE=str(PROFILE.parent / "%m.profraw"))  # With %m, all runs add to one file.
 
     def run(options):
         return subprocess.run([PROGRAM, *options, "--no-shrink"], stdin=subprocess.DEVNULL, capture_output=True, text=True, env=environment)
