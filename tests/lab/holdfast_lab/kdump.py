@@ -46,5 +46,5 @@ def load(node: Machine) -> None:
         node.put("/root/crash-initramfs", made.stdout)
     node.put("/root/crash-kernel", node.images.kernel)
     node.put("/root/crash-load.py", LOAD.encode())
-    node.check(f"python3 /root/crash-load.py '{accel.KERNEL_ARGUMENTS} reset_devices'", timeout=60)
+    node.check(f"python3 /root/crash-load.py 'console=ttyS0 {accel.KERNEL_ARGUMENTS} reset_devices'", timeout=60)
     assert node.check("cat /sys/kernel/kexec_crash_loaded").strip() == "1"
