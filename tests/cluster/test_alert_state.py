@@ -197,7 +197,8 @@ def problems_of(nodes: list[Node]) -> list[str]:
                 problems.add(f"group/{warning['group']}")
             elif warning["code"] not in PLANNED:
                 problems.add("/".join(filter(None, ["warning", *(warning[field] for field in ("code", "node", "group", "resource"))])))
-    return sorted(problems)
+    # A node that is down is one problem, which includes its quarantine.
+    return sorted(problems - {f"warning/node-quarantined/{problem[5:]}" for problem in problems if problem.startswith("node/")})
 
 
 class RandomFaults:

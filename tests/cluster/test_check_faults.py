@@ -26,7 +26,7 @@ OWN_FAULTS = FAULTS | {
     "jumbo": ("ip link set dev b mtu 9000", "the MTU of b is 9000", "ip link set dev b mtu 1500"),
     "interface-down": ("ip link set dev b down", "no heartbeats from n2 on network 'b'", "ip link set dev b up"),
     "no-address": ("ip addr del 10.99.2.2/24 dev b", "on network 'b'", "ip addr add 10.99.2.2/24 dev b"),
-    "quorum-portal": (DROP % "ip daddr 10.99.3.254", "quorum LUN", UNFILTER),
+    "quorum-portal": (DROP % "ip daddr 10.99.3.254", "Cannot reach the quorum", UNFILTER),
     "data-portal": (DROP % f"ip daddr {DATA}", "Cannot access the disk of 'disk'", UNFILTER),
     "full": ("mount -t tmpfs -o size=8m none $1/state", "MiB are free", "umount $1/state"),
     "read-only": ("mount -o bind,ro $1/state $1/state", "read-only", "umount -l $1/state"),
