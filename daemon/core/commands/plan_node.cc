@@ -178,11 +178,14 @@ Status Planner::plan_drain(const NodeRecord& node, Departure how) {
   // The risk of a dependent is only an effect, so a refusal names its cause first.
   std::stable_partition(takeovers.begin(), takeovers.end(),
                         [](const auto& entry) { return entry.second.moves && entry.second.to.is_none(); });
+  const auto runs_or_starts = [&](const failover::GroupFacts& group) {
+    return failover::is_running(tree_, group.name, context_.members) ||
+           (failover::should_run(tree_, group.name) && !group.maintenance &&
+            !lasting_hindrance(tree_, group.name, context_.members));
+  };
   for (const auto& [name, takeover] : takeovers) {
     const auto group = failover::read_group(tree_, name);
-    const bool runs = failover::is_running(tree_, name, context_.members) ||
-                      (failover::should_run(tree_, name) && !group.maintenance &&
-                       !lasting_hindrance(tree_, name, context_.members));
+    const bool runs = runs_or_starts(group);
     const bool leaves = group.owner == node.id || group.move_to == node.id;
     // A group that gives way to a rival stops by its own settings.
     const bool gives_way = !leaves && takeover.moves;
@@ -201,7 +204,8 @@ Status Planner::plan_drain(const NodeRecord& node, Departure how) {
   // A group that has just left the node still needs it as its way back.
   for (const auto& name : tree_.children("groups"))
     if (const auto group = failover::read_group(tree_, name);
-        group.return_to == node.id && !is_in(name, plan_.wait.objects) && failover::should_run(tree_, name)) {
+        group.return_to == node.id && !is_in(name, plan_.wait.objects) && failover::should_run(tree_, name) &&
+        runs_or_starts(group)) {
       plan_.wait.objects.push_back(name);
       await_return(name);
     }
