@@ -21,6 +21,8 @@ class NothingLost(Rule):
         super().__init__(*arguments)
         #: For each service and checkpointed file, the content that its next start must find. None: a restore has chosen an older content.
         self.newest: dict[tuple[str, str], str | None] = {}
+        #: The configuration of a rebuild from a backup becomes visible only when a node has formed the cluster.
+        self.awaits_rebuilt_cluster = False
 
     def check(self, outcome: Outcome) -> Iterator[str]:
         now = outcome.after
@@ -38,6 +40,9 @@ class NothingLost(Rule):
         for command in *outcome.commands("checkpoint restore", "backup restore"), *rebuilds:
             stopped = {(name, file) for name, file in listed if not outcome.before.nodes_of(name)}
             self.newest |= {key: None for key in stopped if command.status != 2 and (command.verb != "checkpoint restore" or key[0] == command.target)}
+        if self.awaits_rebuilt_cluster:
+            self.newest |= {(name, file): None for name, file in listed if file not in old.resources.get(name, {}).get("CheckpointFiles", [])}
+        self.awaits_rebuilt_cluster = not now.members and (self.awaits_rebuilt_cluster or any(command.status == 0 for command in rebuilds))
         for service, file in sorted(listed):
             nodes = now.nodes_of(service) & set(now.members)
             if len(nodes) == 1:
