@@ -70,23 +70,25 @@ int expand_disk_suffix(Context& context, DiskAccess access, std::string* name) {
   return exit_ok;
 }
 
-std::vector<std::string> disks_named_in(const std::vector<api::Command>& commands) {
-  std::vector<std::string> names;
+std::multimap<std::string, DiskRole> disks_named_in(const std::vector<api::Command>& commands) {
+  std::multimap<std::string, DiskRole> disks;
+  const auto add = [&](const std::string& name, DiskRole role) {
+    disks.emplace(disk::normalize_disk_name(name).value_or(name), role);
+  };
   for (const auto& command : commands) {
-    if (command.verb() == api::Command::QUORUM_REPLACE) names.push_back(command.target());
+    if (command.verb() == api::Command::QUORUM_REPLACE) add(command.target(), DiskRole::quorum);
     for (const auto& property : command.properties()) {
-      if (property.name() == "Device" && !property.value().empty()) names.push_back(property.value());
+      if (property.name() == "Device" && !property.value().empty()) add(property.value(), DiskRole::data);
       if (property.name() == "Witnesses")
-        names.insert(names.end(), property.list().begin(), property.list().end());
+        for (const auto& witness : property.list()) add(witness, DiskRole::quorum);
     }
   }
-  for (auto& name : names) name = disk::normalize_disk_name(name).value_or(name);
-  return names;
+  return disks;
 }
 
 void warn_of_absent_disks(Context& context, const std::vector<api::Command>& commands) {
   std::set<std::string> absent;
-  for (const auto& name : disks_named_in(commands))
+  for (const auto& [name, role] : disks_named_in(commands))
     if (const auto identity = disk::identify(name); identity && !disk::find_paths(*identity))
       absent.insert(*identity);
   if (absent.empty()) return;

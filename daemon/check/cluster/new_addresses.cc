@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 
+#include "holdfast/named.h"
 #include "model/database/paths.h"
 #include "model/properties/fields.h"
 #include "netaddr/arp.h"
@@ -14,9 +15,8 @@ namespace holdfast::ops {
 namespace {
 
 std::string value_given(const api::Command& command, std::string_view name) {
-  for (const auto& property : command.properties())
-    if (property.name() == name) return property.value();
-  return {};
+  const auto* property = client::find_named(command.properties(), std::string(name));
+  return property == nullptr ? "" : property->value();
 }
 
 // Returns the MAC of another machine that answers for the address. `network` names an interface, or is empty.

@@ -6,7 +6,6 @@
 
 #include "base/disk_identity.h"
 #include "check/cluster/disk_argument.h"
-#include "holdfast/named.h"
 #include "iscsi/block/disk_name.h"
 #include "ops/nodes/preflight.h"
 #include "ops/session/service.h"
@@ -41,11 +40,6 @@ Result<ErrorsByDisk> ask_about_disks(Context context, const std::string& node, b
   return found;
 }
 
-bool changes_quorum(const api::Command& command) {
-  return command.verb() == api::Command::QUORUM_REPLACE ||
-         client::find_named(command.properties(), "Witnesses") != nullptr;
-}
-
 // holdfastd compares only the names, and the quorum often has a path below /dev/disk/by-id.
 ErrorsByDisk find_quorum_disks(const api::QuorumStatus& quorum, const std::set<std::string>& identities) {
   std::vector<std::string> devices = {quorum.device()};
@@ -59,11 +53,13 @@ ErrorsByDisk find_quorum_disks(const api::QuorumStatus& quorum, const std::set<s
 }
 
 DiskFindings find_unsafe_disks(const Context& context, const std::vector<api::Command>& commands) {
-  std::set<std::string> identities;
-  // Holdfast has its own session to a URL.
-  for (const auto& name : disks_named_in(commands))
-    if (const auto identity = disk::identify(name); identity && !is_lun_url(*identity))
-      identities.insert(*identity);
+  std::set<std::string> identities, data_disks;
+  for (const auto& [name, role] : disks_named_in(commands)) {
+    const auto identity = disk::identify(name);
+    if (!identity || is_lun_url(*identity)) continue;  // Holdfast has its own session to a URL.
+    identities.insert(*identity);
+    if (role == DiskRole::data) data_disks.insert(*identity);
+  }
   if (identities.empty()) return {};
   Context own = context;
   const auto status = connect(own).and_then([](auto client) { return client.overview(service_timeout); });
@@ -74,8 +70,7 @@ DiskFindings find_unsafe_disks(const Context& context, const std::vector<api::Co
       answers[node.name()] = std::async(std::launch::async, ask_about_disks, own, node.name(),
                                         node.name() == status->node_name(), std::cref(identities));
   DiskFindings findings;
-  if (std::ranges::none_of(commands, changes_quorum))
-    findings.unsafe = find_quorum_disks(status->quorum(), identities);
+  findings.unsafe = find_quorum_disks(status->quorum(), data_disks);
   for (auto& [node, answer] : answers) {
     if (auto found = answer.get())
       findings.unsafe.merge(*found);

@@ -3,6 +3,7 @@
 #include "base/text/shell_word.h"
 #include "core/failover/takeover/takeovers.h"
 #include "model/codes/codes.h"
+#include "model/database/patch_run.h"
 #include "model/health/problem_list.h"
 #include "model/health/test_results.h"
 #include "model/properties/fields.h"
@@ -114,7 +115,7 @@ void describe_fencing_test(const Tree& tree, api::Status* status) {
 
 // A run that has stopped, as for the reboot of its own node, blocks the next run.
 void describe_patch_run(const Tree& tree, api::Status* status) {
-  if (!tree.text("patch", "Run").empty())
+  if (!tree.text(patch_run::key, patch_run::id).empty())
     add_finding(status, finding::patch_unfinished, "a patch run has not finished",
                 "If it has stopped, continue with: holdfast cluster patch --resume");
 }

@@ -6,6 +6,7 @@
 #include "model/condition/holds.h"
 #include "model/configuration/deleted_objects.h"
 #include "model/configuration/machines.h"
+#include "model/database/patch_run.h"
 #include "model/database/paths.h"
 #include "model/fencing/resets.h"
 #include "model/lun/lineage.h"
@@ -42,7 +43,7 @@ Transaction copy_membership(const Tree& from) {
     replace_subtree(from, root, &edit);
     edit.create(root);
   }
-  replace_subtree(from, "patch", &edit);  // The record of `cluster patch` belongs to the paused nodes.
+  replace_subtree(from, patch_run::key, &edit);  // The record belongs to the paused nodes.
   for (const auto name : Names{cluster::NextNode, cluster::NextAuthority, cluster::FunctionalLevel}) {
     if (const Value* value = from.find_value("cluster", name))
       edit.set("cluster", name, *value);

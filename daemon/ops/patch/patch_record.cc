@@ -2,14 +2,15 @@
 
 #include <span>
 
+#include "model/database/patch_run.h"
 #include "model/database/tree.h"
 #include "ops/session/service.h"
 
 namespace holdfast::ops {
 namespace {
 
-constexpr const char* key = "patch";
-constexpr const char* run_name = "Run";
+using core::patch_run::key;
+
 constexpr size_t names_per_value = 256;  // A value has at most 64 KiB.
 
 std::string running_name(size_t part) {
@@ -27,10 +28,12 @@ Status change(client::Client& client, const core::Edit& edit, const std::string&
 
 void put(core::Edit& edit, const PatchRecord& r) {
   edit.set(key, "Access", std::vector<std::string>{"user:root=rw"});
-  edit.set(key, run_name, r.run).set(key, "Begun", r.begun);
+  edit.set(key, core::patch_run::id, r.run).set(key, "Begun", r.begun);
   edit.set(key, "Command", r.command).set(key, "Ssh", r.ssh).set(key, "Reboot", r.reboot);
   edit.set(key, "Limit", r.limit_s).set(key, "Done", r.done);
-  edit.set(key, "Away", r.away).set(key, "BootId", r.boot_id).set(key, "Obstacles", r.readiness_problems);
+  edit.set(key, core::patch_run::paused_node, r.away)
+      .set(key, "BootId", r.boot_id)
+      .set(key, "Obstacles", r.readiness_problems);
   // The last part is not full, so the parts of an earlier, longer list are not read.
   for (size_t first = 0; first <= r.running.size(); first += names_per_value) {
     const auto part =
@@ -47,7 +50,7 @@ Result<std::optional<PatchRecord>> read_patch(client::Client& client) {
   RETURN_IF_ERROR(tree.load(proto));
   const core::Tree::Key& found = tree.key(key);
   PatchRecord r;
-  r.run = found.text(run_name);
+  r.run = found.text(core::patch_run::id);
   if (r.run.empty()) return std::nullopt;
   r.begun = found.text("Begun");
   r.command = found.list("Command");
@@ -55,7 +58,7 @@ Result<std::optional<PatchRecord>> read_patch(client::Client& client) {
   r.reboot = found.text("Reboot");
   r.limit_s = found.number("Limit");
   r.done = found.list("Done");
-  r.away = found.text("Away");
+  r.away = found.text(core::patch_run::paused_node);
   r.boot_id = found.text("BootId");
   r.readiness_problems = found.list("Obstacles");
   for (size_t part = 0; r.running.size() == part * names_per_value; ++part)
@@ -65,14 +68,14 @@ Result<std::optional<PatchRecord>> read_patch(client::Client& client) {
 
 Status begin_patch(client::Client& client, const PatchRecord& record) {
   core::Edit edit;
-  edit.require_unset(key, run_name);
+  edit.require_unset(key, core::patch_run::id);
   put(edit, record);
   return change(client, edit, "start a patch run");
 }
 
 Status write_patch(client::Client& client, const PatchRecord& record, const std::string& run) {
   core::Edit edit;
-  edit.require_equal(key, run_name, core::text_value(run));
+  edit.require_equal(key, core::patch_run::id, core::text_value(run));
   put(edit, record);
   return change(client, edit,
                 record.away.empty() ? "finish patching a node" : fmt::format("patch node {}", record.away));
@@ -80,7 +83,7 @@ Status write_patch(client::Client& client, const PatchRecord& record, const std:
 
 Status forget_patch(client::Client& client, const std::string& run) {
   core::Edit edit;
-  edit.require_equal(key, run_name, core::text_value(run));
+  edit.require_equal(key, core::patch_run::id, core::text_value(run));
   edit.remove(key);
   return change(client, edit, "finish the patch run");
 }

@@ -7,6 +7,7 @@
 #include "core/failover/placement/policy.h"
 #include "core/failover/placement/relation_state.h"
 #include "core/failover/placement/start_hindrance.h"
+#include "model/database/patch_run.h"
 #include "model/health/problem_list.h"
 #include "model/properties/bounds.h"
 #include "model/properties/timing.h"
@@ -33,7 +34,7 @@ std::optional<Risk> maintenance_risk(const Tree& tree, NodeId lost) {
 
 // `cluster patch` records the node that it has paused.
 std::string resume_hint(const Tree& tree, const std::string& node) {
-  return tree.text("patch", "Away") == node
+  return tree.text(patch_run::key, patch_run::paused_node) == node
              ? "Wait for the patch run. If it has stopped, continue with: holdfast cluster patch --resume"
              : "Resume the node with: holdfast node resume " + node;
 }

@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "holdfast/named.h"
 #include "model/database/paths.h"
 #include "model/properties/fields.h"
 #include "netaddr/netlink.h"
@@ -28,8 +29,9 @@ bool lacks_subnet(const std::string& typed) {
 
 // With the property Network, an address needs no subnet on the node.
 bool names_network(const api::Command& command, const core::Tree& tree) {
-  for (const auto& property : command.properties())
-    if (property.name() == core::ip_address::Network.name) return !trim(property.value()).empty();
+  if (const auto* given =
+          client::find_named(command.properties(), std::string(core::ip_address::Network.name)))
+    return !trim(given->value()).empty();
   return !tree.get(core::parameters_path(command.object()), core::ip_address::Network).empty();
 }
 
