@@ -274,7 +274,7 @@ def test_a_rollback_names_the_groups_that_it_stops(s):
     s.run("resource offline db")
     assert "should be online" not in str(s.n1.status()["warnings"])
     result = s.run(f"rollback {sequence}")
-    assert "group 'app' stops" in result.stdout + result.stderr
+    assert "resource 'app' stops, because the required group 'db' is offline" in result.stdout + result.stderr
 
 
 def test_a_shutdown_reports_a_failed_stop(s):

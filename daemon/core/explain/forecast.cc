@@ -94,7 +94,9 @@ class ImaginedCluster {
           !failover::should_run(tree_, name) || has_outage(*out, name))
         continue;
       const auto group = failover::read_group(tree_, name);
-      const auto hindrance = start_hindrance(now, name);
+      // A resource in maintenance does not keep the rest of its group from starting.
+      const auto hindrance =
+          failover::is_running(tree_, name, now_.members) ? std::nullopt : start_hindrance(now, name);
       if (hindrance && !only_restarts)
         out->add_warnings(fmt::format("group '{}' would stay offline: {}", name, hindrance->text()));
       else if (!hindrance && group.owner.value == around_.tree.get(group_path(name), group::Owner))

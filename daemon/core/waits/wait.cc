@@ -427,6 +427,9 @@ WaitResult with_hindrance(const Tree& tree, NodeSet members, const Wait& wait, W
   if (failover::is_parallel(tree, group)) return result;
   const auto found = start_hindrance(Situation({tree, members, UINT64_MAX - 1}), group);
   if (!found) return result;
+  const std::string postponed = ". The command takes effect when the maintenance ends";
+  if (found->kind == Kind::moving && failover::read_group(tree, group).maintenance)
+    return pending(result.why + postponed);
   if (!is_in(found->kind,
              std::array{Kind::cluster_maintenance, Kind::group_maintenance, Kind::resource_maintenance}))
     return found->kind == Kind::dependency || found->kind == Kind::required ? pending(found->text()) : result;
@@ -435,7 +438,7 @@ WaitResult with_hindrance(const Tree& tree, NodeSet members, const Wait& wait, W
       (of_resource ? found->detail != wait.object && !is_in(found->detail, providers_of(tree, wait.object))
                    : wait.kind == Wait::Kind::group_owner && failover::read_group(tree, group).moving()))
     return result;
-  return failed(found->text() + ". The command takes effect when the maintenance ends");
+  return failed(found->text() + postponed);
 }
 
 }  // namespace

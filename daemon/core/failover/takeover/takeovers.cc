@@ -391,11 +391,12 @@ const Takeovers::Loss::Fate& Takeovers::Loss::fate_of(const std::string& name) {
     keep_worst(&risk, Risk{.certainty = wait->needs_command ? known : suspected,
                            .text = "the group " + wait->wait_text(),
                            .is_delay = wait->kind == failover::Hindrance::Kind::dependency});
+  const bool has_no_other_node = is_instance || (now_.members - lost_).size() == 1;
   if (const Fitness here = failover::permission_to_start(tree_, tree_.resources_of(name), node, now_.wall_ms);
       !here.ok())
-    keep_worst(&risk,
-               Risk{is_instance ? known : suspected, fmt::format("the group would restart, but node '{}' {}",
-                                                                 node_name(tree_, node), here.text())});
+    keep_worst(&risk, Risk{has_no_other_node ? known : suspected,
+                           fmt::format("node '{}' {}, so the group cannot restart there",
+                                       node_name(tree_, node), here.text())});
   return fate;
 }
 
