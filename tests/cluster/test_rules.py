@@ -106,7 +106,8 @@ def test_a_group_is_back_soon_after_its_target():
         n1.cli("group", "online", "db")
         for node in c.nodes:
             node.block_portal(c.second_portal)
-        wait_for("why says what for", lambda: "node 'n2' is not ready: Cannot log in" in n1.cli("why", "group", "db").stdout, 120, 0.5)
+        causes = ("Group 'db' is down", "State: Pending", f"portal {c.second_portal}:3260", "is not ready for resource 'disk': Cannot log in")
+        wait_for("why says what for", lambda: all(cause in n1.cli("why", "group", "db").stdout for cause in causes), 120, 0.5)
         for node in c.nodes:
             node.unblock_portal()
         online_on(c, "db", n1, 40)
