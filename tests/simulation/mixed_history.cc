@@ -458,6 +458,8 @@ class MixedHistory final : public Driver {
     if (!rests) return check_membership();
     check_status();
     check_preview();
+    // The last move of a preview may have stopped its group, and not started it yet.
+    if (!run_until(is_quiet, quiet + reaction_max)) return check_membership();
     if (phase_.events != 0 && phase_.events == phase_.node_stops && world_.any_member() == 0)
       report(phase_.node_stops == 1 ? "Truthful: NODE_STOP stops the last node"
                                     : "Truthful: overlapping NODE_STOP commands stop the last node",
