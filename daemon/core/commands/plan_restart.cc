@@ -49,6 +49,13 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
     if (is_in(physical_disk::Device.name, tree_.get(resource_path(name), resource::PendingChanges)))
       RETURN_IF_ERROR(check_keeps_a_copy(failover::mirror_of(tree_, name), {name}));
   note_dependents(group, true);
+  // A failback can overtake the restart, and take the followers along.
+  const failover::Relations relations(tree_);
+  for (const auto& follower : relations.of(group).followers)
+    if (!is_in(follower, plan_.stopped) && !failover::cannot_be_stopped(tree_, follower, context_.members) &&
+        failover::runs_as_wanted(tree_, failover::read_group(tree_, follower), context_.members,
+                                 context_.wall_time_ms))
+      await_return(follower);
   for (const auto name : Names{group::Generation, group::MoveTo, group::Failed})
     rely_on(group_path(group), name);
   for (const auto& name : resources) {
