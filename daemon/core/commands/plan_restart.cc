@@ -2,6 +2,7 @@
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "core/failover/placement/policy.h"
+#include "core/failover/placement/relation_state.h"
 #include "core/failover/placement/start_hindrance.h"
 #include "model/condition/start_problem.h"
 #include "model/properties/fields.h"
