@@ -32,10 +32,10 @@ def test_volumes_and_disks_are_added_and_removed(pair):
                ("files", "filesystem", "MountPoint=/srv/shop Dependencies=volumes"))
     first.check("touch /srv/shop/kept && lvcreate -qsn backup -L 16M shop/data && lvcreate -qn added -L 8M shop && lvrename shop data main", timeout=120)
     first.check(f"vgextend -q shop {disk(first, 2)}", timeout=60)
-    pair.wait_warning("1 more disks")
-    assert "1 more disks" in second.run("holdfast group drill shop", timeout=90).out
+    pair.wait_warning("1 more disk")
+    assert "1 more disk" in second.run("holdfast group drill shop", timeout=90).out
     first.check(f"vgreduce -q shop {disk(first, 2)}", timeout=60)
-    pair.wait_warning("1 more disks", present=False)
+    pair.wait_warning("1 more disk", present=False)
 
     # The steps of docs/guides/change-a-volume-group.md.
     pair.add("shop", "disk2", "physical-disk", f"Device={disk(first, 2)}")

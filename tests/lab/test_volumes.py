@@ -63,7 +63,7 @@ def test_a_disk_that_it_does_not_depend_on_is_missed(cluster):
     first.check("holdfast resource set volumes Dependencies=disk1 RestartAction=0")
     try:
         first.run(f"holdfast group online {GROUP}", timeout=60)
-        cluster.wait("it says what is missing", lambda: "1 more disks than the resource depends on" in message(cluster, "volumes"), 60)
+        cluster.wait("it says what is missing", lambda: "1 more disk than the resource depends on" in message(cluster, "volumes"), 60)
     finally:
         first.check(f"holdfast --wait 60 group offline {GROUP}", timeout=90)
         first.check("holdfast resource set volumes Dependencies=disk1,disk2 --unset RestartAction")
