@@ -152,10 +152,14 @@ part_life() {
 
 part_cockpit() {
   prepare_end_to_end
+  install_packages resource-agents
   run_pytest tests/cockpit "$@"
 }
 
-part_browser() { part_cockpit -m "not long" "$@"; }
+part_browser() {
+  prepare_end_to_end
+  run_pytest tests/cockpit -m "not long" "$@"
+}
 
 part_lab() {
   prepare_end_to_end
