@@ -131,6 +131,8 @@ int detach_loop(const std::string& node, dev_t backing_device) {
 struct Affected {
   std::vector<Holder> asked, revoked, killed;
 
+  bool is_empty() const { return asked.empty() && revoked.empty() && killed.empty(); }
+
   void report(std::string& text) const {
     std::vector<Holder> all = killed, stopped = killed, running;
     add_holders(all, revoked);
@@ -155,6 +157,7 @@ std::string end_above(dev_t device, const std::vector<Above>& all, DismountSetti
   std::string said;
   for (const auto& above : all) {
     settings.progress(fmt::format("Removing the {}", above.text()));
+    add_sentence(said, fmt::format("The file system was used by the {}.", above.text()));
     if (above.kind == Above::Kind::exported) {
       if (auto ended = end_export({above.name, above.client}, device, settings.flush, settings.keep_waiting);
           !ended)
@@ -220,6 +223,7 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
   }
   if (busy() && release_nfs_locks(device)) {
     outcome.forced = true;
+    add_sentence(said, "NFS clients lost their locks and open files.");
     done = take_off(device, settings);
   }
   std::string names;
@@ -233,16 +237,10 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
     signal_holders(holders, SIGKILL);
     add_holders(affected.killed, holders);
   };
-  if (busy() && settings.ask.ns > 0) {
-    outcome.forced = true;
+  if (busy() && settings.ask.ns > 0)
     done = insist(device, "Sending SIGTERM to: ", ask, settings.ask, settings, &names);
-  }
-  if (busy() && settings.take.ns > 0) {
-    outcome.forced = true;
-    done = take_all(device, settings, &affected.revoked);
-  }
+  if (busy() && settings.take.ns > 0) done = take_all(device, settings, &affected.revoked);
   if (busy() && settings.kill.ns > 0) {
-    outcome.forced = true;
     done = insist(device, "Killing: ", kill_all, settings.kill, settings, &names);
     if (busy() && !affected.revoked.empty()) {
       // One of these processes may have a further reference that /proc does not show.
@@ -251,6 +249,7 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
     }
   }
   affected.report(said);
+  if (!affected.is_empty()) outcome.forced = true;
   if (!names.empty() && said.find(names) != std::string::npos) names = "the listed processes";
   if (!done && done.error().code == ErrorCode::cancelled) return fail(done.error());
   if (!done && settings.detach) {
@@ -262,7 +261,7 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
     auto detached = unmount_all(device, MNT_DETACH, settings.flush);
     // A hidden mount cannot be detached, but it is harmless after the shutdown.
     if (!detached && !(stopped && detached.error().code == ErrorCode::busy)) return fail(detached.error());
-    outcome.detached = true;
+    outcome.forced = outcome.detached = true;
     add_sentence(said,
                  fmt::format("The file system was detached while still in use ({}){}",
                              names.empty() ? done.error().text() : names,

@@ -24,7 +24,7 @@ struct DismountSettings {
 };
 
 struct DismountOutcome {
-  bool forced = false;     // holders were ended, or lost their files
+  bool forced = false;     // a user was ended or lost its files, or the file system is detached
   bool detached = false;   // out of sight, but perhaps not gone
   bool shut_down = false;  // detached, and nothing is written to the device any more
   std::string text;        // who stood in the way

@@ -19,6 +19,7 @@
 #include <fstream>
 #include <functional>
 #include <thread>
+#include <utility>
 
 #include "base/time/clock.h"
 #include "fs-hooks/dismount/dismount.h"
@@ -300,6 +301,18 @@ TEST_F(Tmpfs, DoesNotActOnAnotherFileSystemAtItsMountPoint) {
   EXPECT_TRUE(std::filesystem::exists(point_ + "/other"));
   ASSERT_TRUE(dismount(device_, {}));
   EXPECT_TRUE(is_gone(device_));
+}
+
+// The kernel holds a file system in the same way just after an export has ended.
+TEST_F(Tmpfs, CleanWhenItsUseEndsByItself) {
+  int held = open(point_.c_str(), O_RDONLY | O_CLOEXEC);
+  DismountSettings settings;
+  settings.progress = [&](const std::string&) { close(std::exchange(held, -1)); };
+  auto outcome = dismount(device_, settings);
+  ASSERT_TRUE(outcome) << outcome.error().text();
+  EXPECT_EQ(held, -1);
+  EXPECT_FALSE(outcome->forced);
+  EXPECT_EQ(outcome->text, "");
 }
 
 TEST_F(Tmpfs, AsksThenKills) {

@@ -313,7 +313,7 @@ class Filesystem : public sdk::Instance {
     std::lock_guard lock(mutex_);
     active_ = false;
     host_.forget("mount", settings.mount_point);
-    return sdk::Ended{outcome.text, outcome.forced || outcome.detached};
+    return sdk::Ended{outcome.text, outcome.forced};
   }
 
   struct Current {
