@@ -39,7 +39,7 @@ def test_units_start_programs_that_selinux_lets_systemd_start(unpacked):
     programs = [line.split("=")[1].split()[0] for unit in unpacked.glob("lib/systemd/system/*.service") for line in unit.read_text().splitlines()
                 if line.startswith("ExecStart=")]
     assert len(programs) >= 6
-    for program in programs:
+    for program in set(programs) - {"/bin/sh"}:  # The policy lets systemd start the shell.
         assert program.startswith(("/usr/bin/", "/usr/sbin/", "/usr/libexec/")) and (unpacked / program[1:]).is_file(), program
 
 
