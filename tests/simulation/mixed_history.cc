@@ -254,6 +254,7 @@ class MixedHistory final : public Driver {
            std::ranges::none_of(services_.groups(), [&](const auto& entry) {
              const Services::Group& group = entry.second;
              return group.is_exempt || group.has_timed_veto() || group.has_failed ||
+                    (group.awaits_reset && !world_.power_switch_works()) ||
                     group.has_disputed_failback_window || is_in_state(group, {core::ResourceState::failed});
            });
   }

@@ -22,6 +22,7 @@ class PowerSwitch {
   bool act(const std::string& verb, std::istream& words);
   // Lets every resource stop, and switches no more machines off.
   void heal();
+  bool works() const { return mode_ == "works"; }
   void on_order(int node, const core::FenceOrder& order);
   // A program of a group with AwaitReset must not exist on two machines, even if one copy is frozen.
   void check_start(int node, const std::string& what);

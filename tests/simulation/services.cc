@@ -143,9 +143,9 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
   group.has_failed = facts.failed;
   group.is_moving = facts.moving();
   group.may_return = !facts.return_to.is_none();
+  group.awaits_reset = key.number("AwaitReset") != 0;
   group.is_exempt = facts.maintenance || facts.stuck() || !facts.repair.empty() ||
-                    core::in_maintenance(tree, facts.owner) ||
-                    (key.number("AwaitReset") != 0 && !world_.together());
+                    core::in_maintenance(tree, facts.owner) || (group.awaits_reset && !world_.together());
   for (const auto& resource : tree.resources_of(name)) {
     Resource& added = group.resources.emplace_back(read_resource(tree, resource));
     if (key.number("Retired") != 0) added.is_wanted = false;

@@ -61,7 +61,7 @@ class Services {
     std::set<int> tried_on;           // The failed resource has failed on these nodes too.
     std::set<int> move_failed_on;     // A planned move to these nodes has failed recently.
     std::set<int> retried_on;  // A return of these nodes causes no further retry before the next timed retry.
-    bool has_failed = false, is_moving = false, may_return = false;
+    bool has_failed = false, is_moving = false, may_return = false, awaits_reset = false;
     // Maintenance, a failed stop, a repair or AwaitReset may rightly keep the group where it is.
     bool is_exempt = false;
 

@@ -120,6 +120,7 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   Machine& machine(int node) { return *machines_[static_cast<size_t>(node)]; }
   MirrorDisks& mirror_disks() { return mirror_disks_; }
   int nodes() const { return config_.nodes; }
+  bool power_switch_works() const { return !power_switch_ || power_switch_->works(); }
   bool has_administrator() const { return config_.administrator; }
   Target* target(const std::string& name);  // "quorum", "1"…: a disk; null: there is none
   std::string describe() const;

@@ -76,11 +76,13 @@ class ImaginedCluster {
         if (!decision.edit.empty() && tree_.check(decision.edit.done())) apply(decision.edit.done());
         pause = std::min(pause, decision.again_after.value_or(pause));
       }
-      obey();
+      Edit resets;
+      const auto next_reset = suppose_resets(tree_, now_.members, elapsed, &resets);
+      obey(std::move(resets));
       if (sequence_ != before) continue;
-      pause = Duration::milliseconds(pause.ms() + 1);
+      pause = Duration::milliseconds(std::min(pause, next_reset.value_or(pause)).ms() + 1);
       elapsed = elapsed + pause;
-      if (elapsed > horizon) return;
+      if (elapsed > horizon && !next_reset) return;
       now_.wall_ms += static_cast<uint64_t>(pause.ms());
       for (auto& [id, time] : now_.available_for) time = time + pause;
     }
@@ -121,11 +123,9 @@ class ImaginedCluster {
            !related.conditions().is_required_interrupted(group);
   }
 
-  // Acts as the executors would without any failure.
-  void obey() {
-    Edit edit;
+  // Acts as the executors would without any failure, and commits their changes together with `edit`.
+  void obey(Edit edit) {
     std::set<std::string> started;
-    suppose_resets(tree_, now_.members, &edit);
     const failover::Relations relations(tree_);
     failover::RelationState related(tree_, relations, now_.members, wall_time_ms());
     // A group that was wanted before the commands may already be starting, so it comes before its classmates.

@@ -5,13 +5,26 @@
 #include "model/codes/codes.h"
 #include "model/fencing/fence_device.h"
 #include "model/fencing/resets.h"
+#include "model/properties/bounds.h"
 #include "model/properties/fields.h"
+#include "model/properties/timing.h"
 #include "model/schema/objects.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/nodes.h"
 
 namespace holdfast::core {
 namespace {
+
+// The time from the failure of a node until its groups with AwaitReset may start. A fence agent succeeds at once.
+Duration supposed_wait(const Tree& tree, NodeId node) {
+  const bool has_device = trusted_fence_device(tree, node).has_value();
+  Duration wait;
+  for (const auto& group : groups_promised_by(tree, node)) {
+    if (has_device && tree.get(group_path(group), group::CausesFence)) return {};
+    wait = std::max(wait, reset_wait_of(tree, group));
+  }
+  return detection_max(timing_from(tree)) + wait;
+}
 
 std::string fence_request_text(const NodeRecord& node, bool is_member) {
   return fmt::format("node '{}' is being fenced{}", node.name,
@@ -96,10 +109,16 @@ void explain_fencing(const Tree& tree, NodeSet members, uint64_t wall_ms, const 
   }
 }
 
-void suppose_resets(const Tree& tree, NodeSet members, Edit* edit) {
-  for (const NodeId node : node_ids(tree) - members)
-    if (!in_maintenance(tree, node) && !groups_promised_by(tree, node).empty())
+std::optional<Duration> suppose_resets(const Tree& tree, NodeSet members, Duration elapsed, Edit* edit) {
+  std::optional<Duration> next;
+  for (const NodeId node : node_ids(tree) - members) {
+    if (in_maintenance(tree, node) || groups_promised_by(tree, node).empty()) continue;
+    if (const Duration left = supposed_wait(tree, node) - elapsed; left.ns > 0)
+      next = std::min(left, next.value_or(left));
+    else
       record_reset(tree, node, edit);
+  }
+  return next;
 }
 
 void warn_of_reset_waits(const Tree& tree, NodeSet members, api::Forecast* forecast) {
