@@ -15,7 +15,7 @@ MODULES = TOOLS / "node_modules"
 def install_tools() -> None:
     wanted, installed = TOOLS / "package-lock.json", MODULES / "installed-lock.json"
     if not installed.exists() or installed.read_bytes() != wanted.read_bytes():
-        subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=TOOLS, check=True)
+        subprocess.run(["npm", "ci", "--engine-strict", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=TOOLS, check=True)
         shutil.copy(wanted, installed)
 
 
