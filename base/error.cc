@@ -39,7 +39,7 @@ ErrorCode error_code_from(uint64_t number) {
                                                                               : ErrorCode::internal;
 }
 
-tl::unexpected<Error> fail(std::string_view context, Error cause) {
+std::unexpected<Error> fail(std::string_view context, Error cause) {
   cause.message = with_reason(std::string(context), cause.message);
   return fail(std::move(cause));
 }

@@ -6,9 +6,9 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "base/strings.h"  // IWYU pragma: export
 
@@ -59,20 +59,20 @@ struct Error {
 };
 
 template <typename T>
-using Result = tl::expected<T, Error>;
+using Result = std::expected<T, Error>;
 using Status = Result<void>;
 
 // Marked cold to keep error paths small, because the programs are locked in memory.
-[[gnu::cold, gnu::noinline]] inline tl::unexpected<Error> fail(ErrorCode code, std::string message,
-                                                               int os_errno = 0, std::string hint = {}) {
-  return tl::unexpected<Error>(Error{code, os_errno, std::move(message), std::move(hint)});
+[[gnu::cold, gnu::noinline]] inline std::unexpected<Error> fail(ErrorCode code, std::string message,
+                                                                int os_errno = 0, std::string hint = {}) {
+  return std::unexpected<Error>(Error{code, os_errno, std::move(message), std::move(hint)});
 }
-[[gnu::cold, gnu::noinline]] inline tl::unexpected<Error> fail(Error error) {
-  return tl::unexpected<Error>(std::move(error));
+[[gnu::cold, gnu::noinline]] inline std::unexpected<Error> fail(Error error) {
+  return std::unexpected<Error>(std::move(error));
 }
 
 // Returns the error with "CONTEXT: " before its message. Use it where the callee cannot know the subject.
-[[gnu::cold]] tl::unexpected<Error> fail(std::string_view context, Error cause);
+[[gnu::cold]] std::unexpected<Error> fail(std::string_view context, Error cause);
 
 }  // namespace holdfast
 

@@ -11,6 +11,7 @@
 
 #include <cerrno>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"

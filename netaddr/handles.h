@@ -29,7 +29,7 @@ struct Free {
 template <typename T>
 using Owned = std::unique_ptr<T, Free>;
 
-inline tl::unexpected<Error> failed(const std::string& what, int nl_error) {
+inline std::unexpected<Error> failed(const std::string& what, int nl_error) {
   ErrorCode code = -nl_error == NLE_PERM ? ErrorCode::permission : ErrorCode::io;
   return fail(code, what + ": " + nl_geterror(nl_error));
 }
@@ -41,7 +41,7 @@ inline Result<Owned<nl_sock>> connect(int protocol = NETLINK_ROUTE) {
   return socket;
 }
 
-inline tl::unexpected<Error> netlink_out_of_memory() {
+inline std::unexpected<Error> netlink_out_of_memory() {
   return fail(ErrorCode::internal, "Cannot change the network configuration: this node is out of memory", 0,
               "Check the memory with: free -h");
 }

@@ -70,7 +70,7 @@ Status remove_at(int parent, const std::string& name, const std::string& path) {
 
 }  // namespace
 
-tl::unexpected<Error> file_error(const char* verb, const std::string& path) {
+std::unexpected<Error> file_error(const char* verb, const std::string& path) {
   const int cause = errno;
   const ErrorCode code = cause == ENOENT   ? ErrorCode::not_found
                          : cause == EEXIST ? ErrorCode::already_exists

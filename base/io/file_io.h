@@ -12,7 +12,7 @@
 namespace holdfast {
 
 // Returns "Cannot VERB PATH" with errno, and the error code that matches errno.
-tl::unexpected<Error> file_error(const char* verb, const std::string& path);
+std::unexpected<Error> file_error(const char* verb, const std::string& path);
 
 // Writes all of `data`, also after a short write. `path` is for the error message.
 Status write_all(int fd, std::string_view data, const std::string& path);

@@ -14,7 +14,7 @@ namespace {
 
 constexpr size_t read_part_bytes = 1024;  // a monitor has hundreds of threads, and their stacks are locked
 
-tl::unexpected<Error> cannot_read(const std::string& path, int why) {
+std::unexpected<Error> cannot_read(const std::string& path, int why) {
   const ErrorCode code = why == ENOENT || why == ENOTDIR ? ErrorCode::not_found
                          : why == EACCES || why == EPERM ? ErrorCode::permission
                                                          : ErrorCode::io;
@@ -22,7 +22,7 @@ tl::unexpected<Error> cannot_read(const std::string& path, int why) {
               code == ErrorCode::permission ? "Run the command as root" : "");
 }
 
-tl::unexpected<Error> too_large(const std::string& name, const std::string& found, size_t bytes_max) {
+std::unexpected<Error> too_large(const std::string& name, const std::string& found, size_t bytes_max) {
   const bool whole_mib = bytes_max % (size_t{1} << 20) == 0;
   return fail(ErrorCode::invalid_argument,
               fmt::format("Cannot read {}: the file has {} bytes, but the limit is {} {}", name, found,

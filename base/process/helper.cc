@@ -128,7 +128,7 @@ void kill_descendants(pid_t program) {
   for (size_t i = family.size() - 1; i > 0; --i) kill(family[i], SIGKILL);
 }
 
-tl::unexpected<Error> not_ended(Waited how, pid_t pid, Duration limit, const std::string& what) {
+std::unexpected<Error> not_ended(Waited how, pid_t pid, Duration limit, const std::string& what) {
   bool cancelled = how == Waited::cancelled;
   std::string text =
       what + (cancelled ? " was cancelled" : fmt::format(" timed out after {} ms", limit.ms()));

@@ -11,7 +11,7 @@ bool has_comment(std::string_view text) {
   return text.find(" #") != std::string_view::npos || text.find("\t#") != std::string_view::npos;
 }
 
-tl::unexpected<Error> bad_value(std::string problem) {
+std::unexpected<Error> bad_value(std::string problem) {
   return fail(ErrorCode::invalid_argument, std::move(problem));
 }
 

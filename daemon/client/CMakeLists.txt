@@ -9,7 +9,7 @@ if(NOT HOLDFAST_SANITIZE)
   target_link_libraries(holdfast_shared PRIVATE holdfast_flags holdfast_client)
   set_target_properties(holdfast_shared PROPERTIES OUTPUT_NAME holdfast VERSION ${PROJECT_VERSION} SOVERSION 0 CXX_VISIBILITY_PRESET hidden
     LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
-  target_link_options(holdfast_shared PRIVATE LINKER:--exclude-libs,ALL)
+  target_link_options(holdfast_shared PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/library.map)
   add_dependencies(programs holdfast_shared)
   holdfast_configure_relocatable(holdfast.pc.in holdfast.pc ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig)
   holdfast_configure_relocatable(HoldfastConfig.cmake.in HoldfastConfig.cmake ${CMAKE_INSTALL_FULL_LIBDIR}/cmake/Holdfast)

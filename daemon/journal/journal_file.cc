@@ -21,7 +21,7 @@ constexpr const char* service_name = "holdfastd";
 constexpr uint64_t first_look_us = 600'000'000;
 constexpr size_t value_bytes_max = 16 * 1024;
 
-tl::unexpected<Error> failed(const char* message, int code) {
+std::unexpected<Error> failed(const char* message, int code) {
   return fail(ErrorCode::io, message, -code);
 }
 

@@ -92,7 +92,7 @@ Status JournalReader::start() {
   return {};
 }
 
-tl::unexpected<Error> JournalReader::rest(const std::string& why, const std::string& hint) {
+std::unexpected<Error> JournalReader::rest(const std::string& why, const std::string& hint) {
   start_at_ = uptime_now() + pause_.next();
   last_ = fail(ErrorCode::io, why, 0, hint);
   return fail(last_.error());

@@ -37,7 +37,7 @@ class JournalReader {
   Status start();
   std::string stop_process();  // stops the process, and describes how it exited
   // Delays the next start, and returns the error that callers get until then.
-  tl::unexpected<Error> rest(const std::string& why, const std::string& hint);
+  std::unexpected<Error> rest(const std::string& why, const std::string& hint);
 
   std::function<void(const std::string&)> trouble_;
   const int changed_;

@@ -17,7 +17,7 @@ constexpr Duration life_of_days(int days) {
   return Duration::seconds(int64_t{86400} * days);
 }
 
-tl::unexpected<Error> openssl_failure(const std::string& what) {
+std::unexpected<Error> openssl_failure(const std::string& what) {
   return fail(ErrorCode::internal, what + ": " + openssl_error());
 }
 

@@ -77,7 +77,7 @@ void fill_random(unsigned char* out, int size) {
   HOLDFAST_ASSERT(RAND_bytes(out, size) == 1);
 }
 
-tl::unexpected<Error> typo(const char* what) {
+std::unexpected<Error> typo(const char* what) {
   return fail(ErrorCode::invalid_argument, fmt::format("The join token is damaged: {}", what), 0,
               "Copy the whole token again, without spaces or line breaks");
 }

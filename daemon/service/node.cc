@@ -1,6 +1,7 @@
 #include "service/node.h"
 #include <unistd.h>
 #include <filesystem>
+#include <utility>
 #include "base/io/file_io.h"
 #include "base/system/watchdog_driver.h"
 #include "base/time/clock.h"

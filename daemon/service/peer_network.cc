@@ -3,6 +3,8 @@
 #include "model/properties/fields.h"
 #include "service/certificates/ca_key.h"
 
+#include <utility>
+
 namespace holdfast {
 namespace {
 

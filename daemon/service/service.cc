@@ -7,6 +7,8 @@
 #include "service/monitors/state_directories.h"
 #include "service/node.h"
 
+#include <utility>
+
 namespace holdfast {
 namespace {
 

@@ -45,7 +45,7 @@ std::string kernel_name(const std::string& text, const std::string& sys, const s
   return {};
 }
 
-tl::unexpected<Error> no_disk(std::string why) {
+std::unexpected<Error> no_disk(std::string why) {
   return fail(ErrorCode::unsupported, std::move(why), 0, "Specify a whole SCSI or NVMe disk");
 }
 

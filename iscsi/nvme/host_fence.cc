@@ -55,7 +55,7 @@ Status remove_challengers(scsi::Lun& lun, ReservationKey marked, Duration limit,
 
 }  // namespace
 
-tl::unexpected<Error> refuse_shared_host_id(NodeId other, const std::string& host_id) {
+std::unexpected<Error> refuse_shared_host_id(NodeId other, const std::string& host_id) {
   return fail(ErrorCode::unsupported,
               fmt::format("Cannot reserve the disk: this node has the same NVMe host id as node {}, {}",
                           other.value, host_id),

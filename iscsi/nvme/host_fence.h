@@ -68,7 +68,7 @@ class HostFence {
 Status mark_drained(scsi::Lun& lun, ReservationKey own, Duration limit);
 
 // The error for a holder that has this node's host id, but the key of another node.
-tl::unexpected<Error> refuse_shared_host_id(NodeId other, const std::string& host_id);
+std::unexpected<Error> refuse_shared_host_id(NodeId other, const std::string& host_id);
 
 // Returns no key if the host is not registered.
 ReservationKey key_of_host(const std::vector<scsi::FullStatusEntry>& hosts, const std::string& host_id);

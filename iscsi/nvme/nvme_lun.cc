@@ -73,7 +73,7 @@ Status NvmeLun::learn_namespace(const Deadline& deadline) {
                             known_.identities.empty() ? "none" : known_.identities.front()),
                 0, "Check the namespace mapping on the array");
   // Only a command on the I/O queue shows whether this path can access the namespace.
-  return known_.persistent_reservations ? report(deadline).map([](const Report&) {}) : Status{};
+  return known_.persistent_reservations ? report(deadline).transform([](const Report&) {}) : Status{};
 }
 
 Status NvmeLun::open(Duration limit) {
@@ -102,8 +102,8 @@ Result<scsi::Capabilities> NvmeLun::capabilities(Duration limit) {
 }
 
 Status NvmeLun::test_unit_ready(Duration limit) {
-  if (!known_.persistent_reservations) return measure(limit).map([](uint64_t) {});
-  return report(Deadline(limit)).map([](const Report&) {});
+  if (!known_.persistent_reservations) return measure(limit).transform([](uint64_t) {});
+  return report(Deadline(limit)).transform([](const Report&) {});
 }
 
 Status NvmeLun::run_with_keys(const char* name, uint8_t code, uint32_t action,
@@ -211,11 +211,11 @@ Result<scsi::RegisteredKeys> NvmeLun::read_keys(Duration limit) {
 }
 
 Result<scsi::Reservation> NvmeLun::read_reservation(Duration limit) {
-  return report(Deadline(limit)).map([](const Report& now) { return now.reservation; });
+  return report(Deadline(limit)).transform([](const Report& now) { return now.reservation; });
 }
 
 Result<std::vector<FullStatusEntry>> NvmeLun::read_full_status(Duration limit) {
-  return report(Deadline(limit)).map([](const Report& now) { return now.hosts; });
+  return report(Deadline(limit)).transform([](const Report& now) { return now.hosts; });
 }
 
 Status NvmeLun::lun_reset(Duration) {

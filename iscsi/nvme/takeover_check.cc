@@ -19,7 +19,7 @@ constexpr uint64_t checked_block_at = scsi::examined_head_bytes - checked_block_
 // How long the victim withholds the data of its write. A target that does not wait answers much sooner.
 constexpr auto withheld_for = std::chrono::milliseconds(700);
 
-tl::unexpected<Error> misbehaves(std::string_view how) {
+std::unexpected<Error> misbehaves(std::string_view how) {
   return fail(ErrorCode::unsupported, fmt::format("the NVMe target cannot fence a node: {}", how), 0,
               "Update the software of the target, or use other storage");
 }

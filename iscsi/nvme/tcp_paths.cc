@@ -5,6 +5,8 @@
 #include "iscsi/block/nvme_controllers.h"
 #include "iscsi/nvme/nvme_lun.h"
 
+#include <utility>
+
 namespace holdfast::nvme {
 namespace {
 

@@ -45,7 +45,7 @@ std::string new_header(Pdu type, size_t size) {
   return out;
 }
 
-tl::unexpected<Error> protocol_error(std::string_view what) {
+std::unexpected<Error> protocol_error(std::string_view what) {
   return fail(ErrorCode::connection_lost, fmt::format("the target broke the NVMe/TCP protocol: {}", what));
 }
 

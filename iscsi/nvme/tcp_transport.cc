@@ -156,7 +156,7 @@ class TcpTransport : public Transport {
     RETURN_IF_ERROR(
         run(*admin_, {"Set Features", true, opcode::set_features, 0, {feature_queues}}, deadline));
     HOLDFAST_TRY(socket, dial(attachment_, deadline));
-    return connect_queue(io_, std::move(socket), 1, controller, deadline).map([](uint16_t) {});
+    return connect_queue(io_, std::move(socket), 1, controller, deadline).transform([](uint16_t) {});
   }
 
   // An unanswered keep-alive is also how a silent path is detected while a command waits.

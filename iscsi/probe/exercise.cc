@@ -12,7 +12,7 @@ namespace {
 constexpr size_t test_block_bytes = 4096;
 constexpr uint64_t test_block_at = examined_head_bytes - test_block_bytes;  // within the range found empty
 
-tl::unexpected<Error> not_shared(const ProbePath& path, const ProbePath& other) {
+std::unexpected<Error> not_shared(const ProbePath& path, const ProbePath& other) {
   return fail(
       ErrorCode::unsupported,
       fmt::format("path {} does not share reservations with path {}, so the storage cannot fence a node",
@@ -97,7 +97,7 @@ class PathTest {
                   lun_.register_key({}, second_, limit_).and_then([&] {
                     return lun_.preempt(second_, second_, type, false, limit_);
                   }));
-    return step("reset the LUN", done.map([](bool) {}));
+    return step("reset the LUN", done.transform([](bool) {}));
   }
 
   Status is_unused() {

@@ -38,7 +38,7 @@ bool read_portal(std::string_view text, Attachment& out) {
   return is_numeric_address(out.host, bracketed);
 }
 
-tl::unexpected<Error> malformed(const char* why) {
+std::unexpected<Error> malformed(const char* why) {
   return fail(
       ErrorCode::invalid_argument, fmt::format("Cannot parse the LUN address: {}", why), 0,
       "Write iscsi://[user%password@]ADDRESS:PORT/IQN/LUN with a numeric address, or /dev/disk/by-id/NAME");

@@ -33,7 +33,7 @@ std::string decode_transport_id(const uint8_t* id, size_t size) {
   return "protocol " + std::to_string(protocol) + ": " + to_hex(id, size);
 }
 
-tl::unexpected<Error> cut_short(const char* what) {
+std::unexpected<Error> cut_short(const char* what) {
   return fail(ErrorCode::corrupt, fmt::format("The target returned a truncated answer to {}", what), 0,
               "Test the storage with: holdfast disk probe DEVICE");
 }

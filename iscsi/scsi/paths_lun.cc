@@ -10,7 +10,7 @@ namespace {
 // A path that does not answer must leave time for the others.
 constexpr Duration share_min = Duration::milliseconds(100);
 
-tl::unexpected<Error> closed() {
+std::unexpected<Error> closed() {
   return fail(ErrorCode::unreachable, "This node is not connected to the LUN over any path", 0,
               "Check the network paths to the storage");
 }

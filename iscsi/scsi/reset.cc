@@ -70,7 +70,7 @@ Result<bool> reset_if_possible(Lun& lun, const Capabilities& can, Duration limit
                                const KeepWaitingForReset& keep_waiting) {
   Status reset = reset_and_wait(lun, can.is_linux_target(), limit, keep_waiting);
   const bool needs_abort = lun.reset_route() == ResetRoute::swallowed && can.may_abort();
-  if (reset) return come_back(lun, limit).map([&] { return !needs_abort; });
+  if (reset) return come_back(lun, limit).transform([&] { return !needs_abort; });
   if (reset.error().code != ErrorCode::unsupported) return fail(std::move(reset.error()));
   if (can.may_abort()) return false;
   return fail(ErrorCode::unsupported,

@@ -26,7 +26,7 @@ constexpr size_t reserve_in_bytes_max = 65528;
 ScsiLun::ScsiLun(Attachment attachment, std::unique_ptr<Transport> transport)
     : attachment_(std::move(attachment)), name_(attachment_.text()), transport_(std::move(transport)) {}
 
-tl::unexpected<Error> ScsiLun::drop_if_uncertain(Error error) {
+std::unexpected<Error> ScsiLun::drop_if_uncertain(Error error) {
   if (error.uncertain() || error.code == ErrorCode::unreachable) transport_->close();
   return fail(std::move(error));
 }

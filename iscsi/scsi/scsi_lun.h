@@ -49,7 +49,7 @@ class ScsiLun : public Lun {
   Status fetch_reserve_in(ReserveIn action, std::vector<uint8_t>& answer, const Deadline& deadline);
   Status reserve_out(ReserveOut action, const ReserveOutParameters& parameters, Duration deadline);
   // Closes the session when `error` leaves doubt about what the target did.
-  tl::unexpected<Error> drop_if_uncertain(Error error);
+  std::unexpected<Error> drop_if_uncertain(Error error);
 
   Status become_ready(const Deadline& deadline);
   Status ask_if_ready(const Deadline& deadline, int attempts);

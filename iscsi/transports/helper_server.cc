@@ -69,7 +69,7 @@ void answer(HelperCall call, FrameReader& in, Lun& lun, Answer& out) {
       lun.close();
       return out.take(Status{});
     case HelperCall::measure:
-      return out.take(lun.measure(limit).map([](uint64_t) {}));
+      return out.take(lun.measure(limit).transform([](uint64_t) {}));
     case HelperCall::test_unit_ready:
       return out.take(lun.test_unit_ready(limit));
     case HelperCall::register_key:

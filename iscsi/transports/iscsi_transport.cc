@@ -122,10 +122,10 @@ class IscsiTransport : public Transport {
   Result<std::string> log_in(const std::string& portal, const Deadline& deadline);
   Result<std::string> redirected();
   Status learn_address(const Deadline& deadline);
-  tl::unexpected<Error> login_refused();
-  tl::unexpected<Error> target_not_authentic();
+  std::unexpected<Error> login_refused();
+  std::unexpected<Error> target_not_authentic();
   // Closes, and says how the command ended.
-  tl::unexpected<Error> lost(Wait outcome, const std::string& what);
+  std::unexpected<Error> lost(Wait outcome, const std::string& what);
 
   const Attachment attachment_;
   const std::string name_;
@@ -182,7 +182,7 @@ IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline
   return Wait::done;
 }
 
-tl::unexpected<Error> IscsiTransport::lost(Wait outcome, const std::string& what) {
+std::unexpected<Error> IscsiTransport::lost(Wait outcome, const std::string& what) {
   close();
   if (outcome == Wait::timeout)
     return fail(ErrorCode::timeout,
@@ -222,14 +222,14 @@ Status IscsiTransport::configure() {
   return {};
 }
 
-tl::unexpected<Error> IscsiTransport::target_not_authentic() {
+std::unexpected<Error> IscsiTransport::target_not_authentic() {
   close();
   return fail(ErrorCode::permission,
               fmt::format("Cannot log in to LUN {}: the target failed mutual CHAP authentication", name_), 0,
               "Check target_user and target_password against the outgoing account of the target");
 }
 
-tl::unexpected<Error> IscsiTransport::login_refused() {
+std::unexpected<Error> IscsiTransport::login_refused() {
   std::string why = iscsi_get_error(context_);
   while (!why.empty() && (why.back() == '\n' || why.back() == '.')) why.pop_back();
   close();

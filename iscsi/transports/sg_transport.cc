@@ -59,8 +59,8 @@ class SgTransport : public Transport {
 
  private:
   Status refuse_indirect(dev_t device) const;
-  tl::unexpected<Error> lost(ErrorCode code, const std::string& command, const std::string& why,
-                             int os_errno = 0);
+  std::unexpected<Error> lost(ErrorCode code, const std::string& command, const std::string& why,
+                              int os_errno = 0);
 
   const std::string name_;
   const bool is_quorum_;
@@ -124,13 +124,13 @@ void SgTransport::close() {
   fd_ = -1;
 }
 
-tl::unexpected<Error> SgTransport::lost(ErrorCode code, const std::string& command, const std::string& why,
-                                        int os_errno) {
+std::unexpected<Error> SgTransport::lost(ErrorCode code, const std::string& command, const std::string& why,
+                                         int os_errno) {
   close();
   return fail(code, fmt::format("{} on device {}: {}", command, name_, why), os_errno);
 }
 
-tl::unexpected<Error> disk_not_open(const std::string& name) {
+std::unexpected<Error> disk_not_open(const std::string& name) {
   return fail(
       ErrorCode::unreachable,
       fmt::format("Cannot send a command to disk {}: the disk is not open, probably after a path failure",

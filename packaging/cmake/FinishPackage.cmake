@@ -1,5 +1,5 @@
 # CPack runs this script on the installed files. It adds the documents that distributions require, and compresses the manual pages.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 set(packaging ${CMAKE_CURRENT_LIST_DIR}/..)
 
 function(compress_to input output)

@@ -24,9 +24,11 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)  # fused multiply-add rounds differe
   target_compile_options(holdfast_flags INTERFACE -ffp-contract=off)
 endif()
 target_include_directories(holdfast_flags INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/daemon ${CMAKE_BINARY_DIR}/generated)
-if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 17)
-  # It has coroutines, but does not set the macro that GCC's header asks for.
-  target_compile_definitions(holdfast_flags INTERFACE $<$<COMPILE_LANGUAGE:CXX>:__cpp_impl_coroutine=201902L>)
+# The nodes' libstdc++ is older than the compiler, so each program and plug-in carries the parts that it uses. The distribution's C++ libraries
+# still load the nodes' libstdc++. A program exports no symbol, so that those libraries never call a mixture of the two.
+if(NOT HOLDFAST_SANITIZE)
+  target_link_options(holdfast_flags INTERFACE $<$<LINK_LANGUAGE:CXX>:-static-libstdc++>
+    $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:LINKER:--version-script=${CMAKE_CURRENT_LIST_DIR}/program.map>)
 endif()
 if(HOLDFAST_SANITIZE STREQUAL "address")
   target_compile_options(holdfast_flags INTERFACE -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer

@@ -18,7 +18,7 @@ function(holdfast_precompile profile)
   target_link_libraries(${target} PRIVATE holdfast_flags)
   target_compile_options(${target} PRIVATE ${HOLDFAST_${profile}_OPTIONS})
   target_precompile_headers(${target} PRIVATE <algorithm> <chrono> <condition_variable> <cstdint> <deque> <filesystem> <fstream> <functional>
-    <map> <memory> <mutex> <optional> <set> <sstream> <string> <thread> <unordered_map> <vector> <tl/expected.hpp> <fmt/core.h> ${ARGN})
+    <map> <memory> <mutex> <optional> <set> <sstream> <string> <thread> <unordered_map> <vector> <expected> <fmt/core.h> ${ARGN})
 endfunction()
 holdfast_precompile(FULL)
 holdfast_precompile(LIGHT <nlohmann/json.hpp>)

@@ -88,7 +88,7 @@ struct Owner {
   Status write_disk_heartbeat() const {
     static const std::array<char, 4096> disk_heartbeat{};
     RETURN_IF_ERROR(lun->write(0, disk_heartbeat.data(), disk_heartbeat.size(), limit));
-    return lun->read_reservation(limit).map([](const auto&) {});
+    return lun->read_reservation(limit).transform([](const auto&) {});
   }
 };
 

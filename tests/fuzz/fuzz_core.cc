@@ -292,6 +292,10 @@ void ask(Input& in, CoreWorld& w) {
   w.step(r);
 }
 
+std::vector<ReadinessProblem> two_problems() {
+  return {{"", "odd"}, {"disk", "is away"}};
+}
+
 void one_event(Input& in, CoreWorld& w) {
   switch (in.below(20)) {
     case 0:
@@ -352,8 +356,7 @@ void one_event(Input& in, CoreWorld& w) {
       if (in.flag())
         w.step(NetworkChanged{static_cast<int>(in.below(networks_max)), in.flag()});
       else if (in.flag())
-        w.step(ReadinessChecked{in.flag() ? std::vector<ReadinessProblem>{{"", "odd"}, {"disk", "is away"}}
-                                          : std::vector<ReadinessProblem>{}});
+        w.step(ReadinessChecked{in.flag() ? two_problems() : std::vector<ReadinessProblem>{}});
       else
         w.step(LoadSampled{static_cast<uint32_t>(in.any()), static_cast<uint32_t>(in.any())});
       break;

@@ -36,14 +36,16 @@ Status run(const std::string& operation, const std::string& directory, const std
   }
   if (operation == "restore") {
     HOLDFAST_TRY(const auto archive, read_file(argument));
-    return files.restore(archive, "1", 1, paths).map([](const std::string& remark) { std::cout << remark; });
+    return files.restore(archive, "1", 1, paths).transform([](const std::string& remark) {
+      std::cout << remark;
+    });
   }
   if (operation == "key") return write_config_file(argument, file);
   if (operation == "hosts")
     return names::put_into_hosts(file, "name", {argument, {*netaddr::Address::parse("192.0.2.1")}});
   if (operation == "replica") return write_replica(file, argument);
   if (operation == "show-replica")
-    return Replica::load_tree(file).map([](const core::Tree& tree) {
+    return Replica::load_tree(file).transform([](const core::Tree& tree) {
       std::cout << tree.text("alerts", "Told") << tree.text("apps", "Value");
     });
   if (operation == "record") {

@@ -51,7 +51,7 @@ def source(tmp_path):
 def test_one_program_has_every_mutant(source, tmp_path):
     copy = tmp_path / "copy"
     write_copy(apply(source, MUTANTS), copy, source)
-    subprocess.run(["g++", "-std=c++20", "-Wall", "-Werror", "a.cc"], cwd=copy, check=True)
+    subprocess.run(["g++", "-std=c++23", "-Wall", "-Werror", "a.cc"], cwd=copy, check=True)
 
     def run(**environment):
         return subprocess.run([copy / "a.out"], env=environment, capture_output=True, text=True)

@@ -33,6 +33,17 @@ END
 cp /etc/resolv.conf "$root/etc/resolv.conf"
 [ ! -e /etc/ssl/certs/ca-certificates.crt ] || cp /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/"
 
+# Debian 13 has an older GCC, CMake and Node.js than Holdfast needs. This GCC uses the headers and libraries of Debian 13.
+tools="$root-tools"
+tests/packaging/conda.sh "$tools" gxx_impl_linux-64=16 cmake=4.4 nodejs=26
+mkdir -p "$root$tools"
+ln -sf -t "$root/usr/local/bin" "$tools/bin/cmake" "$tools/bin/cpack" "$tools/bin/ctest" "$tools/bin/node" "$tools/bin/npm"
+for compiler in cc c++; do
+  printf '#!/bin/sh\nexec "%s" --sysroot=/ -idirafter /usr/include/x86_64-linux-gnu -B/usr/lib/x86_64-linux-gnu "$@"\n' \
+    "$tools/bin/x86_64-conda-linux-gnu-$compiler" >"$root/usr/local/bin/$compiler"
+  chmod +x "$root/usr/local/bin/$compiler"
+done
+
 unset HOLDFAST_RELEASED  # These packages need the libraries of Debian 12.
 
 if [ $# = 0 ]; then
@@ -46,18 +57,19 @@ fi
 # The first process of a PID namespace ignores Ctrl-C: the shell stays the first one, and the command gets it. Tests enter mount namespaces,
 # whose root has to be this Debian then: chroot would not do.
 exec unshare --mount --pid --fork --kill-child sh -ec '
-  root=$1; shift
+  root=$1 tools=$2; shift 2
   mount --bind "$root" "$root"
   mount -t proc proc "$root/proc"
   mount --rbind /sys "$root/sys"
   mount --rbind /dev "$root/dev"
   mount -t tmpfs tmpfs "$root/run"
+  mount --bind "$tools" "$root$tools"
   mount --bind . "$root/holdfast"
   mount --bind build/debian13 "$root/holdfast/build"
-  export HOME=/root LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive PATH=/usr/sbin:/usr/bin:/sbin:/bin
+  export HOME=/root LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
   cd "$root"
   pivot_root . mnt
   umount --lazy /mnt
   cd /holdfast
   dpkg --configure -a || true  # what was interrupted; the rest is for apt
-  "$@" || exit' sh "$root" "$@"
+  "$@" || exit' sh "$root" "$tools" "$@"

@@ -32,7 +32,7 @@ life                  Operate real daemons at random, and check seven general ru
 cockpit               Run all tests of the Cockpit page
 debian13              Build, test and install the package on Debian 13: debian13 [VERB]
 packages              Check the Debian package, the RPM, the table of distributions and the kernel probes
-toolchain             Build and run with CMake 3.22, GCC 11, glibc 2.28 and a current Protobuf (needs micromamba)
+toolchain             Build and run with glibc 2.28 and current libraries
 arm64                 Cross-compile, run the unit tests in qemu-user, and compare simulated histories with x86-64
 arm64-scenarios       Run the scenarios in qemu-user
 lab-arm64             Run the kernel module, a forced dismount and a power cut in arm64 guests
@@ -64,6 +64,7 @@ run_pytest() {
 
 part_style() {
   local check
+  command -v npm >/dev/null || die "Cannot check the JavaScript: npm is not in PATH. Install Node.js 26, then run: $COMMAND_LINE"
   install_packages "${PACKAGES_LINT[@]}"
   for check in layers format property_tests plugin_defaults part_groups rule_names scripts lint_scope javascript wording links; do
     /usr/bin/python3 "tests/tidy/$check.py"
@@ -255,13 +256,17 @@ ARM64_SYSROOT="${HOLDFAST_CACHE:-/var/cache/holdfast-lab}/arm64"
 
 # build_arm64 TARGET
 build_arm64() {
-  local sysroot="$ARM64_SYSROOT" libraries
+  local sysroot="$ARM64_SYSROOT" compiler="$ARM64_SYSROOT-compiler/bin/aarch64-conda-linux-gnu" libraries multiarch
+  multiarch="-idirafter $sysroot/usr/include/aarch64-linux-gnu -B$sysroot/usr/lib/aarch64-linux-gnu"
+  multiarch+=" -Wl,-rpath-link,$sysroot/lib/aarch64-linux-gnu:$sysroot/usr/lib/aarch64-linux-gnu"
   need_root
-  install_packages "${PACKAGES_UNIT[@]}" mmdebstrap g++-aarch64-linux-gnu qemu-user
+  install_packages "${PACKAGES_UNIT[@]}" mmdebstrap gcc-aarch64-linux-gnu qemu-user
+  tests/packaging/conda.sh "$sysroot-compiler" "gxx_impl_linux-aarch64>=15"
   mapfile -t libraries < <(printf '%s\n' "${PACKAGES_BUILD[@]}" "${PACKAGES_BUILD_TESTS[@]}" libstdc++6 libc6-dev | grep -E -- '-dev$|^lib')
   tests/packaging/arm64-sysroot.sh "$sysroot" "${libraries[@]}"
-  cmake -B build/arm64 -G Ninja --toolchain packaging/cmake/arm64.cmake -DCMAKE_SYSROOT="$sysroot" -DCMAKE_BUILD_TYPE=None -DCMAKE_CXX_FLAGS=-Og \
-    -DCMAKE_INSTALL_PREFIX=/usr -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
+  CC="$compiler-gcc" CXX="$compiler-g++" cmake -B build/arm64 -G Ninja --toolchain packaging/cmake/arm64.cmake -DCMAKE_SYSROOT="$sysroot" \
+    -DCMAKE_BUILD_TYPE=None -DCMAKE_CXX_FLAGS="$multiarch -Og" -DCMAKE_C_FLAGS="$multiarch" -DCMAKE_INSTALL_PREFIX=/usr \
+    -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
   cmake --build build/arm64 --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" --target "$1"
 }
 

@@ -2,9 +2,9 @@
 # Sourced by ./run: installs packages and builds.
 # shellcheck disable=SC2034  # the other files of ./run use the package lists
 
-PACKAGES_BUILD=(build-essential cmake ninja-build ccache pkg-config libasio-dev libssl-dev libiscsi-dev liburing-dev libnl-3-dev
+PACKAGES_BUILD=(build-essential ninja-build ccache pkg-config libasio-dev libssl-dev libiscsi-dev liburing-dev libnl-3-dev
   libnl-route-3-dev libsystemd-dev protobuf-compiler libprotobuf-dev libsqlite3-dev libncurses-dev libcivetweb-dev zlib1g-dev libexpat1-dev
-  libexpected-dev libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libarchive-dev libblkid-dev libmount-dev libfmt-dev)
+  libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libarchive-dev libblkid-dev libmount-dev libfmt-dev)
 PACKAGES_BUILD_TESTS=(libgtest-dev libgmock-dev libboost-context-dev mold python3)
 PACKAGES_LAB=(qemu-system-x86 qemu-block-extra qemu-utils libfaketime mmdebstrap squashfs-tools busybox-static cpio xz-utils kmod python3 iproute2 nftables
   e2fsprogs procps ovmf mtools)
@@ -12,10 +12,8 @@ PACKAGES_UNIT=(dbus dbus-user-session iproute2 nftables iputils-ping iputils-arp
   bind9 bind9-dnsutils curl zstd acl)
 PACKAGES_END_TO_END=(python3-pytest python3-pytest-xdist polkitd stress-ng time krb5-kdc krb5-admin-server snmp python3-aiosmtpd tmux ansible-core
   cockpit-ws cockpit-bridge cockpit-system chromium dpkg-dev file dkms pahole sparse btrfs-progs)
-PACKAGES_LINT=(python3 python3-pytest git flake8 shellcheck clang clang-format clang-tidy libclang-dev llvm-dev)
-# Node.js from another source includes npm, and conflicts with Debian's npm package.
-command -v npm >/dev/null || PACKAGES_LINT+=(npm)
-PACKAGES_LONG=(spin clang libclang-rt-dev llvm)
+PACKAGES_LINT=(python3 python3-pytest git flake8 shellcheck clang-format clang-22 clang-tidy-22 libclang-22-dev llvm-22-dev)
+PACKAGES_LONG=(spin clang-22 libclang-rt-22-dev llvm-22)
 PACKAGES_PACKAGING=(python3-pytest dpkg-dev file lintian rpm rpmlint python3-firewall python3-apt ansible-core dkms pahole)
 PACKAGES_FENCING=(fence-agents ipmitool openipmi)
 
@@ -67,6 +65,7 @@ install_test_packages() {
 configure() {
   local stamp="build/$1/configured-with-tests-$2"
   [ ! "$stamp" -nt CMakePresets.json ] || return 0
+  command -v cmake >/dev/null || die "Cannot build: cmake is not in PATH. Install CMake 4.4 and GCC 16, then run: $COMMAND_LINE"
   rm -f "build/$1"/configured-with-tests-*
   cmake --preset "$1" -DBUILD_TESTING="$2" >/dev/null
   touch "$stamp"

@@ -119,12 +119,12 @@ def play(histories: int, jobs: int) -> None:
             if done.returncode not in (0, 1):
                 sys.exit(f"Cannot measure the coverage: {command} exited with status {done.returncode}: {done.stderr[-300:]}")
             print(command, *re.findall(r"(?m)^seed \d+: .*", done.stdout), done.stdout.splitlines()[-1], sep="\n    ", flush=True)
-    subprocess.run(["llvm-profdata", "merge", "-o", PROFILE, *PROFILE.parent.glob("*.profraw")], check=True)
+    subprocess.run(["llvm-profdata-22", "merge", "-o", PROFILE, *PROFILE.parent.glob("*.profraw")], check=True)
 
 
 def measure(area: Area) -> dict[str, FileProfile]:
     sources = [ROOT / name for name in files_of(area.paths)]
-    done = subprocess.run(["llvm-cov", "export", "-format=lcov", f"-instr-profile={PROFILE}", PROGRAM, *sources],
+    done = subprocess.run(["llvm-cov-22", "export", "-format=lcov", f"-instr-profile={PROFILE}", PROGRAM, *sources],
                           stdin=subprocess.DEVNULL, capture_output=True, text=True, check=True)
     files, starts = {}, {}
     for record in done.stdout.splitlines():

@@ -52,7 +52,7 @@ class ImmediateTransport final : public scsi::Transport {
   }
 
  private:
-  tl::unexpected<Error> silence(const std::string& command) {
+  std::unexpected<Error> silence(const std::string& command) {
     close();
     return fail(ErrorCode::timeout, command + ": no answer");
   }

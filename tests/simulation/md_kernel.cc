@@ -1,6 +1,7 @@
 #include "simulation/md_kernel.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/time/clock.h"
 #include "simulation/machine.h"

@@ -4,6 +4,8 @@
 #include "model/state/disks.h"
 #include "proto/published.h"
 
+#include <utility>
+
 namespace holdfast::sim {
 namespace {
 

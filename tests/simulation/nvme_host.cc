@@ -125,7 +125,7 @@ nvme::HostFence make_host_fence(Process& process, Target& target, const std::str
     Result<std::unique_ptr<scsi::Lun>> out = fail(ErrorCode::permission, "the array admits no other host id");
     for (uint32_t path = 0; !out && path < paths && target.lun.kind().nvme == TargetKind::Nvme::tcp; ++path) {
       auto lun = make_tcp_nvme_lun(process, target, path, host_id, "");
-      out = lun->open(Duration::seconds(1)).map([&] { return std::move(lun); });
+      out = lun->open(Duration::seconds(1)).transform([&] { return std::move(lun); });
     }
     return out;
   };

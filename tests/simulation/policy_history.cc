@@ -1,6 +1,7 @@
 #include "simulation/policy_history.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "simulation/policy_model.h"
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "model/properties/bounds.h"
 #include "simulation/relations_model.h"

@@ -1,6 +1,7 @@
 #include "simulation/relations_model.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "model/state/group_state.h"
 

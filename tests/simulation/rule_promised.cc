@@ -1,6 +1,7 @@
 #include "simulation/rule_promised.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/strings.h"
 #include "model/health/health.h"

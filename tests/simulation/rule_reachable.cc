@@ -1,6 +1,7 @@
 #include "simulation/rule_reachable.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "model/properties/bounds.h"
 #include "simulation/rule_available.h"

@@ -1,6 +1,7 @@
 #include "simulation/rule_undisturbed.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/strings.h"
 

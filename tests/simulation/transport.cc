@@ -83,7 +83,7 @@ class Transport final : public scsi::Transport {
     });
     return std::move(*reply);
   }
-  tl::unexpected<Error> lost(const std::string& command, ErrorCode code) {
+  std::unexpected<Error> lost(const std::string& command, ErrorCode code) {
     close();
     return fail(code, command + ": no answer");
   }

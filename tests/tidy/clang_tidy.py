@@ -10,10 +10,11 @@ import subprocess
 HERE = pathlib.Path(__file__).resolve().parent
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".cache")) / "holdfast/lint"
 CONFIG = HERE.parents[1] / ".clang-tidy"
-#: The release of Debian 12. Other releases have different checks.
-RELEASE = "14"
+#: Other releases have different checks.
+RELEASE = "22"
+CLANG, CLANG_TIDY = f"clang++-{RELEASE}", f"clang-tidy-{RELEASE}"
 PLUGIN_SOURCE = HERE / "skip_libraries.cc"
-PLUGIN_FLAGS = ["-std=c++17", "-isystem", f"/usr/lib/llvm-{RELEASE}/include"]
+PLUGIN_FLAGS = ["-std=c++23", "-isystem", f"/usr/lib/llvm-{RELEASE}/include"]
 
 
 def digest(*parts: object) -> str:
@@ -21,7 +22,7 @@ def digest(*parts: object) -> str:
 
 
 def version() -> str:
-    return subprocess.check_output(["clang-tidy", "--version"], text=True).split("version ")[1].split()[0]
+    return subprocess.check_output([CLANG_TIDY, "--version"], text=True).split("version ")[1].split()[0]
 
 
 def build_plugin() -> pathlib.Path:
@@ -29,7 +30,7 @@ def build_plugin() -> pathlib.Path:
     if not plugin.exists():
         CACHE.mkdir(parents=True, exist_ok=True)
         partial = plugin.with_suffix(f".{os.getpid()}")
-        subprocess.run(["clang++", *PLUGIN_FLAGS, "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", PLUGIN_SOURCE, "-o", partial], check=True)
+        subprocess.run([CLANG, *PLUGIN_FLAGS, "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", PLUGIN_SOURCE, "-o", partial], check=True)
         partial.rename(plugin)
     return plugin
 
@@ -56,7 +57,7 @@ class ClangTidy:
         return self.digests[name]
 
     def check(self, name: str, flags: list[str]) -> Result:
-        scan = subprocess.run(["clang", *flags, "-M", name], capture_output=True, text=True)
+        scan = subprocess.run([CLANG, *flags, "-M", name], capture_output=True, text=True)
         if scan.returncode != 0:
             return Result([name], f"{name}: Cannot list the included files:\n{scan.stderr}")
         inputs = [os.path.realpath(word) for word in shlex.split(scan.stdout.replace("\\\n", ""))[1:]]
@@ -65,7 +66,7 @@ class ClangTidy:
         if marker.exists():
             return Result(inputs, cached=True)
         reported = json.dumps([{"name": path} for path in inputs if path in self.covered])
-        done = subprocess.run(["clang-tidy", "--quiet", f"--load={self.plugin}", f"--config-file={CONFIG}", "--header-filter=.*",
+        done = subprocess.run([CLANG_TIDY, "--quiet", f"--load={self.plugin}", f"--config-file={CONFIG}", "--header-filter=.*",
                                f"--line-filter={reported}", name, "--", *flags], capture_output=True, text=True)
         if done.returncode != 0:
             return Result(inputs, f"{done.stdout}{done.stderr}{name}: clang-tidy exited with status {done.returncode}")

@@ -87,8 +87,6 @@ def line_problem(path: pathlib.Path, line: str, known_fields: set[str], type_nam
         return f'"{name[1]}" has a type: model/properties/fields.h'
     if part in ("core", "model") and (IMPURE.match(line) or CALLS.search(line)) and "_doc_main" not in path.name:
         return f"{part} is pure, but this is {line.strip()}"
-    if re.search(r"\b(if|while) \([^;]*co_await[^;]*\{$|(&&|\|\||\?) co_await", line):
-        return "GCC 12 makes wrong code of an await in a condition: give its result a name"
     if "remove_all(" in line:
         return "remove_all() crosses mount points. Use remove_tree() of base/io/file_io.h"
     if part != "resources" and type_names.search(line.split("//")[0]):

@@ -21,8 +21,7 @@ def flags_for(name: str, commands: dict[str, str]) -> list[str]:
         return clang_tidy.PLUGIN_FLAGS
     words = shlex.split(commands[max(commands, key=lambda source: len(os.path.commonprefix([source, name])))])
     flags = [word for before, word in zip(["", *words], words) if re.match(r"-(D|I|isystem)", word) or before == "-isystem"]
-    # GCC's coroutine header needs a macro that clang 14 does not define.
-    language = ["-xc"] if name.endswith(".c") else ["-xc++", "-std=c++20", "-D__cpp_impl_coroutine=201902L"]
+    language = ["-xc", "-std=gnu23"] if name.endswith(".c") else ["-xc++", "-std=c++23"]
     return [*language, *flags, "-isystem", str(BUILD / "generated"), "-Wno-everything"]
 
 
@@ -42,9 +41,6 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--all", action="store_true", help="Check the exempt files too")
     exempt = set() if parser.parse_args().all else exempt_files()
-    if not clang_tidy.version().startswith(clang_tidy.RELEASE + "."):
-        print(f"lint: skipped, because the rules are for clang-tidy {clang_tidy.RELEASE} and this is {clang_tidy.version()}")
-        return 0
     commands = {entry["file"]: entry["command"] for entry in json.loads((BUILD / "compile_commands.json").read_text())}
     # The kernel module needs a kernel's build system. The lab checks the module with sparse.
     covered = {str(ROOT / name) for name in project_files("*.c", "*.cc", "*.h", "*.hpp", ":!kmod") if name not in exempt}

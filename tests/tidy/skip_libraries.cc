@@ -1,4 +1,4 @@
-// A clang-tidy plug-in that keeps the checks out of system headers. clang-tidy 14 spends most of its time
+// A clang-tidy plug-in that keeps the checks out of system headers. clang-tidy spends most of its time
 // there, and then discards the findings.
 #include <clang/AST/ASTConsumer.h>
 #include <clang/AST/ASTContext.h>

@@ -11,14 +11,12 @@ MISTAKE = "#include <string>\ninline auto twice(std::string a) { auto b = std::m
 
 @pytest.fixture
 def check(tmp_path):
-    if not clang_tidy.version().startswith(clang_tidy.RELEASE + "."):
-        pytest.skip("needs the clang-tidy of Debian 12")
     (tmp_path / "a.cc").write_text('#include "a.h"\n')
 
     def run(header, covered=("a.cc", "a.h")):
         (tmp_path / "a.h").write_text(header)
         tidy = clang_tidy.ClangTidy(tmp_path, {str(tmp_path / name) for name in covered}, cache=tmp_path)
-        return tidy.check(str(tmp_path / "a.cc"), ["-std=c++20"])
+        return tidy.check(str(tmp_path / "a.cc"), ["-std=c++23"])
     return run
 
 

@@ -101,7 +101,7 @@ Status record_fencing_test(const Context& context, const std::vector<CheckedNode
   core::Edit edit;
   edit.set(result::fencing_key, result::nodes, ids);
   edit.set(result::fencing_key, result::name, has_passed ? result::passed : result::failed);
-  return client.transact(edit.done(), "Tested fencing", service_timeout).map([](auto&&) {});
+  return client.transact(edit.done(), "Tested fencing", service_timeout).transform([](auto&&) {});
 }
 
 }  // namespace

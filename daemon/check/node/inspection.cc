@@ -70,11 +70,14 @@ void add_file_copies(const core::Tree& tree, const NodeConfig& config, api::Node
   const auto add = [&](const std::string& path) {
     if (out->file_copies_size() < listed_max) out->add_file_copies(to_utf8(path));
   };
-  const auto ignore = [](const Error& error) { log(Priority::warning, error.text() + ", ignoring"); };
+  const auto ignore = [](const Error& error) {
+    log(Priority::warning, error.text() + ", ignoring");
+    return error;
+  };
   for (const auto& resource : tree.children("resources"))
-    if (const auto scan = scan_files(core::paths_of(tree, resource)).or_else(ignore))
+    if (const auto scan = scan_files(core::paths_of(tree, resource)).transform_error(ignore))
       for (const auto& path : scan->old_copies) add(path);
-  if (const auto names = list_saved_files(config.state_dir).or_else(ignore))
+  if (const auto names = list_saved_files(config.state_dir).transform_error(ignore))
     for (const auto& name : *names) add(saved_files_dir(config.state_dir) + "/" + name);
 }
 

@@ -176,7 +176,7 @@ int look_main(const std::string& question, const std::string& answer) {
                  return 0;
                },
                limit, what)
-        .map([](int) {});
+        .transform([](int) {});
   };
   struct statvfs space {};
   api::NodePreflight here;

@@ -1,6 +1,7 @@
 #include "core/cluster/api_handler.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/text/utf8.h"
 #include "base/version.h"
@@ -468,19 +469,19 @@ bool ApiHandler::is_awaited(Wait::Kind kind) const {
 
 void ApiHandler::close(const std::string& why, bool ended) {
   const auto left = fail(ErrorCode::not_member, fmt::format("this node left the cluster: {}", why));
-  for (const auto& [number, call] : being_planned_) answer_error(call.client, call.id, left.value());
+  for (const auto& [number, call] : being_planned_) answer_error(call.client, call.id, left.error());
   being_planned_.clear();
-  for (const auto& [call, since] : conflicted_) answer_error(call.client, call.id, left.value());
+  for (const auto& [call, since] : conflicted_) answer_error(call.client, call.id, left.error());
   conflicted_.clear();
   for (const auto& [call, since] : std::exchange(unchecked_, {}))
-    answer_error(call.client, call.id, left.value());
+    answer_error(call.client, call.id, left.error());
   end_holds();
   for (auto& w : waiting_)
     if (ended && stops_this_node(w.plan.wait))
       answer_stopped(
           w, judge_with_hold(w, around_.core.membership().view().set() - NodeSet::of(w.plan.wait.node)));
     else
-      answer_error(w.call.client, w.call.id, left.value());
+      answer_error(w.call.client, w.call.id, left.error());
   waiting_.clear();
 }
 

@@ -1,5 +1,6 @@
 // Waits for the effect of a committed command, and answers its client.
 #include <algorithm>
+#include <utility>
 
 #include "base/text/shell_word.h"
 #include "core/cluster/api_handler.h"

@@ -7,6 +7,8 @@
 #include "model/properties/fields.h"
 #include "model/quorum/witnesses.h"
 
+#include <utility>
+
 namespace holdfast::core {
 namespace {
 

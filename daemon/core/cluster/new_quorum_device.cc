@@ -12,7 +12,7 @@ namespace {
 constexpr uint64_t chunk_bytes = 256 * 1024;
 constexpr uint64_t blank_bytes = 1024 * 1024;  // The range that holds the signatures of disk contents.
 
-tl::unexpected<Error> trouble(const char* what, const LunResult& result) {
+std::unexpected<Error> trouble(const char* what, const LunResult& result) {
   return fail(result.code, std::string(what) + ": " + result.message);
 }
 

@@ -15,7 +15,7 @@ constexpr Duration witness_failed_after = Duration::seconds(1);
 constexpr Duration witness_copy_max = Duration::seconds(60), witness_search_max = Duration::seconds(10);
 constexpr int joins_max = 3;
 
-tl::unexpected<Error> unusable(const std::string& device, const Error& cause) {
+std::unexpected<Error> unusable(const std::string& device, const Error& cause) {
   return fail(cause.code, fmt::format("witness {} is not usable: {}", device, cause.text()));
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "model/properties/fields.h"
 #include "model/schema/objects.h"

@@ -170,10 +170,10 @@ std::string Planner::describe() const {
   }
 }
 
-tl::unexpected<Error> Planner::refuse(ErrorCode code, std::string why, std::string hint) const {
+std::unexpected<Error> Planner::refuse(ErrorCode code, std::string why, std::string hint) const {
   return fail(code, without_secrets_in(fmt::format("Cannot {}: {}", describe(), why)), 0, std::move(hint));
 }
-tl::unexpected<Error> Planner::refuse(Error error) const {
+std::unexpected<Error> Planner::refuse(Error error) const {
   return refuse(error.code, error.message, error.hint);
 }
 

@@ -163,8 +163,8 @@ class Planner {
   Status resource_type_set();
 
   // planner.cc
-  tl::unexpected<Error> refuse(ErrorCode code, std::string why, std::string hint = {}) const;
-  tl::unexpected<Error> refuse(Error error) const;
+  std::unexpected<Error> refuse(ErrorCode code, std::string why, std::string hint = {}) const;
+  std::unexpected<Error> refuse(Error error) const;
   Result<NodeRecord> need_node(std::string_view name) const;
   Status need_group(std::string_view name) const;
   Status need_resource(std::string_view name) const;

@@ -30,8 +30,8 @@ using namespace objects;
 
 constexpr int happened_max = 10;
 
-tl::unexpected<Error> no_such(const Tree& tree, const char* kind, const std::string& root,
-                              const std::string& name) {
+std::unexpected<Error> no_such(const Tree& tree, const char* kind, const std::string& root,
+                               const std::string& name) {
   const auto names = tree.children(root);
   const std::vector<std::string_view> views(names.begin(), names.end());
   const auto near = nearest_name(name, views);

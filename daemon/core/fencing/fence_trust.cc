@@ -6,6 +6,8 @@
 #include "model/properties/timing.h"
 #include "model/state/nodes.h"
 
+#include <utility>
+
 namespace holdfast::core {
 
 // Many management controllers cannot be reached from their own machine.

@@ -10,6 +10,8 @@
 #include "model/state/node_maintenance.h"
 #include "model/state/supervised.h"
 
+#include <utility>
+
 namespace holdfast::core {
 namespace {
 

@@ -1,6 +1,7 @@
 #include "core/log/file_reads.h"
 
 #include <memory>
+#include <utility>
 
 #include "base/crc32c.h"
 #include "core/log/log_manager.h"

@@ -11,7 +11,7 @@ constexpr uint64_t chunk_bytes = log_read_bytes_max;
 constexpr uint64_t first_read_bytes = 32 * 1024;
 constexpr size_t batch_bytes_max = 1024 * 1024;
 
-tl::unexpected<Error> not_ours() {
+std::unexpected<Error> not_ours() {
   return fail(ErrorCode::no_quorum, "this node cannot prove that it still owns the quorum");
 }
 }  // namespace

@@ -3,6 +3,8 @@
 #include "base/crc32c.h"
 #include "build_config.h"
 
+#include <utility>
+
 namespace holdfast::core {
 namespace {
 

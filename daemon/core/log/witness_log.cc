@@ -1,5 +1,7 @@
 #include "core/log/witness_log.h"
 
+#include <utility>
+
 namespace holdfast::core {
 namespace {
 

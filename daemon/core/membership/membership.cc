@@ -1,6 +1,7 @@
 #include "core/membership/membership.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/version.h"

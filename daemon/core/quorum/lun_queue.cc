@@ -2,6 +2,8 @@
 
 #include "model/lun/layout.h"
 
+#include <utility>
+
 namespace holdfast::core {
 
 void LunQueue::push(std::function<Task<void>()> job, bool urgent) {

@@ -2,6 +2,8 @@
 
 #include "base/strings.h"
 
+#include <utility>
+
 namespace holdfast::core {
 
 void Majority::arbitrate(ArbitrationRequest request, std::optional<SetChange> change, Instant now) {

@@ -1,6 +1,8 @@
 // The steps of Majority on one witness. Each returns false if the witness must start over.
 #include "core/quorum/majority.h"
 
+#include <utility>
+
 namespace holdfast::core {
 namespace {
 

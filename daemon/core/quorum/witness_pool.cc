@@ -3,6 +3,8 @@
 #include "base/strings.h"
 #include "base/witness_name.h"
 
+#include <utility>
+
 namespace holdfast::core {
 namespace {
 

@@ -1,6 +1,7 @@
 #include "core/reports/live_reports.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "model/properties/fields.h"
 #include "model/state/group_state.h"

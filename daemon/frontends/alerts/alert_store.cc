@@ -35,7 +35,7 @@ std::string child_of(std::string_view parent, const std::string& name) {
 }
 
 Status commit(client::Client& client, const core::Edit& edit, const std::string& cause) {
-  return client.transact(edit.done(), cause, store_timeout).map([](auto&&) {});
+  return client.transact(edit.done(), cause, store_timeout).transform([](auto&&) {});
 }
 
 // Visits each key below `parent` that has the value `required`, with its path relative to `parent`.

@@ -57,7 +57,7 @@ Status send_by_channel(const Recipient& r, const std::vector<Alert>& alerts, con
                 fmt::format("Cannot send the alert: this release does not support the channel '{}'", r.way),
                 0, "Upgrade Holdfast on this node, or remove the recipient and add it again");
   return run_command({{required_program(r), "-t", "-i"}, {}, letter(r.to, alert, origin)}, keep_waiting)
-      .map([](auto&&) {});
+      .transform([](auto&&) {});
 }
 
 }  // namespace

@@ -68,7 +68,7 @@ Json settings_json(const StoredObject& object) {
   return Json{{"values", values}, {"secrets_version", object.secrets_version}};
 }
 
-tl::unexpected<Error> changed_meanwhile(const std::string& what) {
+std::unexpected<Error> changed_meanwhile(const std::string& what) {
   return fail(ErrorCode::conflict,
               fmt::format("Cannot make the change: another command has changed {} meanwhile", what), 0,
               "Review the current configuration, then repeat the change");

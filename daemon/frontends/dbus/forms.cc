@@ -46,7 +46,7 @@ int begin_for_administrator(sd_bus_message* message, void* self, sd_bus_error* e
 
 int on_shared_disks(sd_bus_message* message, void* self, sd_bus_error* error) {
   return begin_for_administrator(message, self, error, true, [](const auto& context, auto& client) {
-    return ops::find_shared_disks(context, client).map([](const auto& disks) {
+    return ops::find_shared_disks(context, client).transform([](const auto& disks) {
       return json_text(ops::to_json(disks));
     });
   });
@@ -54,7 +54,7 @@ int on_shared_disks(sd_bus_message* message, void* self, sd_bus_error* error) {
 
 int on_disks(sd_bus_message* message, void* self, sd_bus_error* error) {
   return begin_for_administrator(message, self, error, true, [](const auto& context, auto& client) {
-    return ops::list_disks(context, client, ops::DiskDetail::contents).map([](const auto& disks) {
+    return ops::list_disks(context, client, ops::DiskDetail::contents).transform([](const auto& disks) {
       return json_text(ops::to_json(disks));
     });
   });
@@ -65,7 +65,7 @@ int on_drill(sd_bus_message* message, void* self, sd_bus_error* error) {
   if (const int result = sd_bus_message_read(message, "s", &group); result < 0) return result;
   return begin_for_administrator(message, self, error, true,
                                  [name = std::string(group)](const auto& context, auto& client) {
-                                   return drill_group(context, client, name).map(json_text);
+                                   return drill_group(context, client, name).transform(json_text);
                                  });
 }
 
@@ -95,7 +95,7 @@ int on_settings(sd_bus_message* message, void* self, sd_bus_error* error) {
   if (const int result = sd_bus_message_read(message, "ss", &kind, &name); result < 0) return result;
   return begin_operation(message, self, error, false,
                          [kind = std::string(kind), name = std::string(name)](const auto&, auto& client) {
-                           return read_settings(client, kind, name).map(json_text);
+                           return read_settings(client, kind, name).transform(json_text);
                          });
 }
 
@@ -135,7 +135,7 @@ int on_configure(sd_bus_message* message, void* self, sd_bus_error* error) {
   return begin_for_administrator(
       message, self, error, dry_run != 0,
       [command, settings = std::string(seen), dry_run](const auto& context, auto& client) {
-        return configure(context, client, command, settings, dry_run != 0).map(json_text);
+        return configure(context, client, command, settings, dry_run != 0).transform(json_text);
       });
 }
 
@@ -146,7 +146,7 @@ int on_rollback_if_unchanged(sd_bus_message* message, void* self, sd_bus_error* 
   if (result >= 0) result = read_texts(message, [&](const char* item) { seen.emplace_back(item); });
   if (result < 0) return result;
   return begin_operation(message, self, error, true, [sequence, seen](const auto&, auto& client) {
-    return roll_back(client, sequence, true, seen, false).map(json_text);
+    return roll_back(client, sequence, true, seen, false).transform(json_text);
   });
 }
 
@@ -163,7 +163,7 @@ int on_create_from_template(sd_bus_message* message, void* self, sd_bus_error* e
   use.group = group;
   return begin_for_administrator(
       message, self, error, dry_run != 0, [use, dry_run](const auto& context, auto& client) {
-        return create_from_template(context, client, use, dry_run != 0).map(json_text);
+        return create_from_template(context, client, use, dry_run != 0).transform(json_text);
       });
 }
 

@@ -135,21 +135,21 @@ int on_events(sd_bus_message* m, void* self, sd_bus_error* error) {
 }
 int on_check(sd_bus_message* m, void* self, sd_bus_error* error) {
   return begin_operation(m, self, error, true, [](const auto& context, auto& client) {
-    return ops::check_cluster(context, client).map([](const auto& found) {
+    return ops::check_cluster(context, client).transform([](const auto& found) {
       return json_text(to_json(found.report));
     });
   });
 }
 int on_failovers(sd_bus_message* m, void* self, sd_bus_error* error) {
   return begin_operation(m, self, error, false, [](const auto& context, auto& client) {
-    return ops::select_failovers(context, client, {}).map(ops::summary_json).map(json_text);
+    return ops::select_failovers(context, client, {}).transform(ops::summary_json).transform(json_text);
   });
 }
 int on_postmortem(sd_bus_message* m, void* self, sd_bus_error* error) {
   const char* id = nullptr;
   if (int r = sd_bus_message_read(m, "s", &id); r < 0) return r;
   return begin_operation(m, self, error, false, [id = std::string(id)](const auto& context, auto& client) {
-    return ops::select_failovers(context, client, {id}).map([](const auto& found) {
+    return ops::select_failovers(context, client, {id}).transform([](const auto& found) {
       return json_text(to_json(found.back()));
     });
   });
@@ -167,7 +167,7 @@ int on_log(sd_bus_message* m, void* self, sd_bus_error* error) {
                              ops::log_limit_max);
   const ops::LogOptions options{.key = key, .before = before, .limit = limit};
   return begin_operation(m, self, error, true, [options](const auto&, auto& client) {
-    return ops::read_change_log(client, options).map([](ops::ChangeLog log) {
+    return ops::read_change_log(client, options).transform([](ops::ChangeLog log) {
       if (Redacted)
         for (auto& update : *log.history.mutable_updates())
           for (auto& change : *update.mutable_changes()) core::hide_secrets(&change);
@@ -182,7 +182,7 @@ int on_rollback(sd_bus_message* m, void* self, sd_bus_error* error) {
   int dry_run = 0;
   if (int r = sd_bus_message_read(m, "tb", &sequence, &dry_run); r < 0) return r;
   return begin_operation(m, self, error, true, [=](const auto&, auto& client) -> Result<std::string> {
-    return roll_back(client, sequence, Redacted, std::nullopt, dry_run != 0).map(json_text);
+    return roll_back(client, sequence, Redacted, std::nullopt, dry_run != 0).transform(json_text);
   });
 }
 

@@ -1,6 +1,7 @@
 #include "model/configuration/rebuild.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "model/condition/group_condition.h"
 #include "model/condition/holds.h"

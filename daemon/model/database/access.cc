@@ -107,7 +107,7 @@ class Validator {
   }
 
  private:
-  tl::unexpected<Error> refuse(const std::string& what, const std::string& key) const {
+  std::unexpected<Error> refuse(const std::string& what, const std::string& key) const {
     const std::string name = who_.user.empty() ? "this user" : "user '" + who_.user + "'";
     return fail(ErrorCode::permission, fmt::format("Permission denied: {} may not {} '{}'", name, what, key),
                 0,

@@ -32,7 +32,7 @@ std::string seal(const char* magic, uint8_t kind, const std::string& payload,
   return block;
 }
 
-tl::unexpected<Error> damaged_lun(const std::string& defect) {
+std::unexpected<Error> damaged_lun(const std::string& defect) {
   return fail(ErrorCode::corrupt, fmt::format("{} on the quorum LUN", defect), 0,
               "Check the LUN with: holdfast quorum verify");
 }

@@ -70,7 +70,7 @@ bool read_number(const Property& p, std::string_view s, uint64_t* out) {
   return error == std::errc() && end == s.data() + s.size() && !s.empty();
 }
 
-tl::unexpected<Error> unsuitable(const Property& p, const std::string& given, std::string_view wanted) {
+std::unexpected<Error> unsuitable(const Property& p, const std::string& given, std::string_view wanted) {
   return fail(ErrorCode::invalid_argument,
               fmt::format("Invalid value '{}' for {}: expected {}",
                           is_secret_name(p.name) ? "***" : excerpt(without_secrets_in(given)),

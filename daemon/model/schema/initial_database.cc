@@ -13,7 +13,7 @@ namespace {
 
 using namespace objects;
 
-tl::unexpected<Error> refuse(std::string why, std::string hint = {}) {
+std::unexpected<Error> refuse(std::string why, std::string hint = {}) {
   return fail(ErrorCode::invalid_argument, fmt::format("Cannot create the cluster: {}", std::move(why)), 0,
               std::move(hint));
 }

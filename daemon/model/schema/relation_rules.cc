@@ -20,7 +20,7 @@ using GroupNames = std::vector<std::string>;
 // Leaves room for '@' and the name of a node.
 constexpr size_t parallel_name_bytes_max = TreeLimits::name_bytes_max - objects::object_name_bytes_max - 1;
 
-tl::unexpected<Error> not_allowed(std::string why, std::string hint) {
+std::unexpected<Error> not_allowed(std::string why, std::string hint) {
   return fail(ErrorCode::invalid_argument, std::move(why), 0, std::move(hint));
 }
 

@@ -19,7 +19,7 @@ namespace {
 
 using namespace objects;
 
-tl::unexpected<Error> broken(const char* invariant, std::string what) {
+std::unexpected<Error> broken(const char* invariant, std::string what) {
   return fail(ErrorCode::corrupt, std::string(invariant) + ": " + std::move(what));
 }
 
@@ -174,7 +174,7 @@ Status check_schema(const Tree& tree) {
   RETURN_IF_ERROR(check_values(tree, "cluster", Scope::cluster, {}));
   if (auto timing = check_timing(timing_from(tree)); !timing) {
     auto refusal = broken("S8", timing.error().message);
-    refusal.value().hint = timing.error().hint;
+    refusal.error().hint = timing.error().hint;
     return refusal;
   }
   RETURN_IF_ERROR(check_nodes(tree));

@@ -82,7 +82,7 @@ class TimeZone::Reader {
     }
     return out;
   }
-  tl::unexpected<Error> wrong(const std::string& what) const {
+  std::unexpected<Error> wrong(const std::string& what) const {
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Invalid time zone '{}': at character {}, {}", std::string(all_),
                             all_.size() - rest_.size() + 1, what),

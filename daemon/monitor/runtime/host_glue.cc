@@ -5,6 +5,8 @@
 #include "base/time/clock.h"
 #include "proto/published.h"
 
+#include <utility>
+
 namespace holdfast::monitor {
 namespace {
 

@@ -70,11 +70,11 @@ Status add_files(client::Client& client, Progress& progress, disk::Backup* backu
 }  // namespace
 
 Result<disk::Backup> read_backup(const std::string& file) {
-  const auto with_path = [&](Error error) { return fail(file, std::move(error)).value(); };
+  const auto with_path = [&](Error error) { return fail(file, std::move(error)).error(); };
   HOLDFAST_TRY(const auto bytes, read_bytes(file, backup_bytes_max, [&](std::string_view head) {
-                 return core::check_backup_header(head).map_error(with_path);
+                 return core::check_backup_header(head).transform_error(with_path);
                }));
-  return core::decode_backup(bytes).map_error(with_path);
+  return core::decode_backup(bytes).transform_error(with_path);
 }
 
 core::Tree tree_of(const disk::Backup& backup) {

@@ -66,16 +66,16 @@ class Reader {
       RETURN_IF_ERROR(settings(object, scope, from.name + "." + excerpt(object.name), &(*out)[object.name]));
     return {};
   }
-  tl::unexpected<Error> wrong(const DocumentValue& at, const std::string& where, const std::string& what,
-                              const std::string& hint = {}) const {
+  std::unexpected<Error> wrong(const DocumentValue& at, const std::string& where, const std::string& what,
+                               const std::string& hint = {}) const {
     return fail(error_at(file_, at.line, where + ": " + what, hint));
   }
 
  private:
   using Kind = DocumentValue::Kind;
 
-  tl::unexpected<Error> unexpected(const DocumentValue& at, const std::string& where,
-                                   const char* expected) const {
+  std::unexpected<Error> unexpected(const DocumentValue& at, const std::string& where,
+                                    const char* expected) const {
     return wrong(at, where, fmt::format("expected {}, found {}", expected, at.found()));
   }
 

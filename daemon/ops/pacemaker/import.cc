@@ -9,7 +9,7 @@
 namespace holdfast::pacemaker {
 namespace {
 
-tl::unexpected<Error> unknown_id(const char* option, const std::string& id, const char* what) {
+std::unexpected<Error> unknown_id(const char* option, const std::string& id, const char* what) {
   return fail(ErrorCode::not_found,
               fmt::format("{} names '{}', but the CIB has no such {}", option, excerpt(id), what), 0,
               "List the ids with: holdfast import pacemaker FILE --dry-run");

@@ -18,7 +18,7 @@ std::string running_name(size_t part) {
 }
 
 Status change(client::Client& client, const core::Edit& edit, const std::string& why) {
-  Status changed = client.transact(edit.done(), why, service_timeout).map([](auto&&) {});
+  Status changed = client.transact(edit.done(), why, service_timeout).transform([](auto&&) {});
   if (!changed && changed.error().code == ErrorCode::conflict)
     return fail(ErrorCode::conflict,
                 "Cannot record the patch run: another command has started or resumed a run", 0,

@@ -111,7 +111,7 @@ Result<api::Response> Patch::send(const api::Command& command) const {
 }
 
 Result<std::string> Patch::ask(const std::string& node, const char* script) const {
-  if (node != own_) return remote_.ask(node, script, ask_limit).map(trim);
+  if (node != own_) return remote_.ask(node, script, ask_limit).transform(trim);
   const ProgramResult done = c_.environment.run({"sh", "-c", script}, ask_limit);
   if (done.exit_code != 0)
     return fail(ErrorCode::io, fmt::format("Cannot inspect this machine: {}", done.output));
@@ -256,7 +256,7 @@ Status Patch::check(const api::Status& status) const {
     if (node != own_) RETURN_IF_ERROR(remote_.check(node, status.cluster_id()));
     // A preview would be misleading while a node is out of service.
     if (!record_.away.empty()) continue;
-    RETURN_IF_ERROR(preview_without(node).map([](auto&&) {}));
+    RETURN_IF_ERROR(preview_without(node).transform([](auto&&) {}));
   }
   return {};
 }
@@ -312,7 +312,7 @@ Status Patch::drain(const std::string& node, bool is_repeated) {
     RETURN_IF_ERROR(await_services(node, running_elsewhere(before, record_.running, node), false));
   HOLDFAST_TRY(drained_, settled_status(c_));
   RETURN_IF_ERROR(check_drained(node));
-  return preview_without(node).map([](auto&&) {});
+  return preview_without(node).transform([](auto&&) {});
 }
 
 Status Patch::run_command(const std::string& node) const {
@@ -350,7 +350,7 @@ Result<Patch::Outcome> Patch::reboot(const std::string& node) const {
   const auto now = ask(node, boot_id_script);
   if (now && *now != record_.boot_id) return Outcome::done;
   if (node == own_) {
-    RETURN_IF_ERROR(now.map([](auto&&) {}));
+    RETURN_IF_ERROR(now.transform([](auto&&) {}));
     RETURN_IF_ERROR(check_before_reboot(node));
     return Outcome::reboot_is_yours;
   }
@@ -392,7 +392,7 @@ Status Patch::bring_back(const std::string& node) const {
     return "";
   }));
   RETURN_IF_ERROR(await_witness(node));
-  RETURN_IF_ERROR(send(order(api::Command::NODE_RESUME, node)).map([](auto&&) {}));
+  RETURN_IF_ERROR(send(order(api::Command::NODE_RESUME, node)).transform([](auto&&) {}));
   RETURN_IF_ERROR(wait_until(node, "the node did not resume", [&]() -> std::string {
     const auto state = state_of();
     if (!state) return state.error().text();

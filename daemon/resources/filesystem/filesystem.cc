@@ -5,6 +5,7 @@
 
 #include <cstdlib>
 #include <mutex>
+#include <utility>
 
 #include "base/published_names.h"
 #include "base/text/shell_word.h"
@@ -67,7 +68,7 @@ struct Settings {
 class Filesystem : public sdk::Instance {
  public:
   static Result<std::unique_ptr<Filesystem>> open(sdk::Host host, const sdk::Context& context) {
-    RETURN_IF_ERROR(Settings::read(context).map([](auto&&) {}));
+    RETURN_IF_ERROR(Settings::read(context).transform([](auto&&) {}));
     return std::unique_ptr<Filesystem>(new Filesystem(host));
   }
   ~Filesystem() override { (void)terminate(); }

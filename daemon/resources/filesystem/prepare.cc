@@ -129,7 +129,8 @@ Status check_file_system(const std::string& node, const std::string& type, Durat
   HOLDFAST_TRY(auto found, fs::read_superblock(node));
   if (found.needs_recovery) {
     RETURN_IF_ERROR(
-        run_program({"e2fsck", "-p", "-E", "journal_only", node}, limit, keep_waiting).map([](auto&&) {}));
+        run_program({"e2fsck", "-p", "-E", "journal_only", node}, limit, keep_waiting).transform([](auto&&) {
+        }));
     HOLDFAST_TRY(found, fs::read_superblock(node));
   }
   if (!found.has_errors && !found.needs_recovery && found.was_unmounted) return {};

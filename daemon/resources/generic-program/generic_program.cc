@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <mutex>
+#include <utility>
 
 #include "base/process/process.h"
 #include "base/process/users.h"

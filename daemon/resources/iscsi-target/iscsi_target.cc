@@ -82,7 +82,7 @@ Result<Settings> resolve(const sdk::Context& context) {
 class IscsiTarget : public sdk::Instance {
  public:
   static Result<std::unique_ptr<IscsiTarget>> open(sdk::Host host, const sdk::Context& context) {
-    RETURN_IF_ERROR(Settings::read(context).map([](auto&&) {}));
+    RETURN_IF_ERROR(Settings::read(context).transform([](auto&&) {}));
     return std::unique_ptr<IscsiTarget>(new IscsiTarget(host));
   }
   ~IscsiTarget() override { (void)terminate(); }

@@ -18,7 +18,7 @@ namespace {
 
 constexpr Duration read_timeout = Duration::seconds(5), test_timeout = Duration::seconds(8);
 
-tl::unexpected<Error> wrong_key(const std::string& key_file) {
+std::unexpected<Error> wrong_key(const std::string& key_file) {
   return fail(ErrorCode::permission, fmt::format("the key in {} does not unlock the volume", key_file), 0,
               sdk::how_to_copy(key_file));
 }

@@ -1,6 +1,7 @@
 // Resource type luks: opens an encrypted volume on the reserved disks, with a key file of this node.
 #include <mutex>
 #include <sstream>
+#include <utility>
 
 #include "base/io/read_file.h"
 #include "base/system/distribution.h"

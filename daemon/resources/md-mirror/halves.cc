@@ -41,8 +41,8 @@ bool supersedes(const Half& half, const Half& other) {
          (!is_complete(other) || half.superblock->events > other.superblock->events + 1);
 }
 
-tl::unexpected<Error> refuse_start(const std::string& mirror, const std::string& cause,
-                                   const std::vector<Half>& halves) {
+std::unexpected<Error> refuse_start(const std::string& mirror, const std::string& cause,
+                                    const std::vector<Half>& halves) {
   const auto complete = std::ranges::count_if(halves, is_complete);
   const std::string message = fmt::format("Cannot start mirror '{}': {}", mirror, cause);
   if (complete == 0) return fail(ErrorCode::not_found, message, 0, "Restore the access to the other disk");

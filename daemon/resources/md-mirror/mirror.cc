@@ -1,6 +1,7 @@
 #include "resources/md-mirror/mirror.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/disk_identity.h"
@@ -301,7 +302,7 @@ Status Mirror::looks_alive() {
   if (!grown) host_.warn(grown.error().text());
   if (grown && !*grown) return {};
   run_.kernel_watch.reset();
-  return update().map([](const Plan&) {});
+  return update().transform([](const Plan&) {});
 }
 
 // A failure of the mirror is reported by the next check.

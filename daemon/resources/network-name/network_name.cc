@@ -64,7 +64,7 @@ struct Settings : Registration {
 class NetworkName : public sdk::Instance {
  public:
   static Result<std::unique_ptr<NetworkName>> open(sdk::Host host, const sdk::Context& context) {
-    RETURN_IF_ERROR(Settings::read(context).map([](auto&&) {}));
+    RETURN_IF_ERROR(Settings::read(context).transform([](auto&&) {}));
     return std::unique_ptr<NetworkName>(new NetworkName(host));
   }
 

@@ -32,9 +32,9 @@ Result<std::unique_ptr<Grace>> Grace::begin(bool serves_others, const Run& run) 
     return std::unique_ptr<Grace>(new Grace(std::move(*module)));
   }
   // This unit runs once per boot, and ends the grace period if the node has no clients to notify.
-  RETURN_IF_ERROR(run({"systemctl", "start", "rpc-statd-notify.service"}).map([](auto&&) {}));
+  RETURN_IF_ERROR(run({"systemctl", "start", "rpc-statd-notify.service"}).transform([](auto&&) {}));
   if (!locks_are_in_grace() && !serves_others)
-    RETURN_IF_ERROR(run({"systemctl", "restart", "nfs-server.service"}).map([](auto&&) {}));
+    RETURN_IF_ERROR(run({"systemctl", "restart", "nfs-server.service"}).transform([](auto&&) {}));
   if (locks_are_in_grace()) return std::unique_ptr<Grace>(new Grace(nullptr));
   return fail(ErrorCode::unsupported,
               "the NFS server of this node is already running, so clients cannot reclaim their locks", 0,

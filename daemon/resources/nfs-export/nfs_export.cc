@@ -62,7 +62,7 @@ struct Settings {
 class NfsExport : public sdk::Instance {
  public:
   static Result<std::unique_ptr<NfsExport>> open(sdk::Host host, const sdk::Context& context) {
-    RETURN_IF_ERROR(Settings::read(context).map([](auto&&) {}));
+    RETURN_IF_ERROR(Settings::read(context).transform([](auto&&) {}));
     return std::unique_ptr<NfsExport>(new NfsExport(host));
   }
   ~NfsExport() override { (void)terminate(); }

@@ -66,7 +66,7 @@ class ClientDatabase {
   uint64_t recovery = 0;  // The epoch whose clients may reclaim, or 0 after the grace period.
 
  private:
-  tl::unexpected<Error> error() const {
+  std::unexpected<Error> error() const {
     return fail(ErrorCode::io, fmt::format("Cannot use the database of nfsdcld, {}: {}", path_,
                                            sqlite3_errmsg(handle_.get())));
   }

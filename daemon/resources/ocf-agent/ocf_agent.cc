@@ -73,7 +73,7 @@ class OcfAgent : public program::Service {
   static Status preflight(const sdk::Context& context) {
     HOLDFAST_TRY(const std::string name, context.required("Agent"));
     RETURN_IF_ERROR(refuse_pacemaker_agent(context));
-    return Agent::find(name, ocf_root()).map([](auto&&) {});
+    return Agent::find(name, ocf_root()).transform([](auto&&) {});
   }
 
  protected:

@@ -66,7 +66,7 @@ class Exercise {
     if (const Status left = leave(); !left) step("clean up", left);
     if (!cleared || !steps_.back().result) return std::move(steps_);
     const auto can = serving().capabilities(order_.command_limit);
-    if (!step("read the capabilities", can.map([](const auto&) {}))) return std::move(steps_);
+    if (!step("read the capabilities", can.transform([](const auto&) {}))) return std::move(steps_);
     std::vector<scsi::ProbePath> paths;
     for (size_t i = 0; i < luns_.size(); ++i) paths.push_back({names[i], luns_[i].get()});
     // A reset can take several seconds.
@@ -179,7 +179,9 @@ class Exercise {
     std::vector<uint8_t> seen(block_bytes, 1);
     RETURN_IF_ERROR(wait_until(
         [&](scsi::Lun& lun) {
-          return lun.read(block_at, seen.data(), seen.size(), order_.command_limit).map([] { return true; });
+          return lun.read(block_at, seen.data(), seen.size(), order_.command_limit).transform([] {
+            return true;
+          });
         },
         {ErrorCode::unreachable, 0, "the disk cannot be read", ""}));
     if (seen == zeros_) return {};
@@ -261,7 +263,7 @@ class Exercise {
     return wait_until(
         [&](scsi::Lun& lun) -> Result<bool> {
           RETURN_IF_ERROR(learn_type(lun));
-          return lun.read_reservation(order_.command_limit).map([&](const auto& now) {
+          return lun.read_reservation(order_.command_limit).transform([&](const auto& now) {
             return has_gone_on(now, &first);
           });
         },

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <mutex>
 #include <set>
+#include <utility>
 
 #include "acquire.h"
 #include "base/disk_identity.h"
@@ -206,7 +207,8 @@ class PhysicalDisk : public sdk::Instance {
         identify(context.text("Device")).and_then([](const auto& identity) { return find_paths(identity); });
     if (!device && device.error().code == ErrorCode::not_found) return std::string();
     RETURN_IF_ERROR(device);
-    if (!device->kernel()) return answers(*device, initiator_of(context)).map([] { return std::string(); });
+    if (!device->kernel())
+      return answers(*device, initiator_of(context)).transform([] { return std::string(); });
     // An array can stop answering while its sessions stay up. The owner has noticed that.
     if (context.text("IsSilent") == "1") RETURN_IF_ERROR(answers(*device, initiator_of(context)));
     if (is_served_whole(context)) {
@@ -427,7 +429,7 @@ class PhysicalDisk : public sdk::Instance {
             if (!lun->is_open() || lun->stands_by()) continue;
             const auto told = lun->measure(limit);
             if (told) *size = *told;
-            asked = told.map([](uint64_t) {});
+            asked = told.transform([](uint64_t) {});
             if (told) break;
           }
           return asked;
@@ -527,10 +529,10 @@ class PhysicalDisk : public sdk::Instance {
                                  [own, ours, limit = command_limit_](Luns& luns) {
                                    auto joined = scsi::join_own(*luns.front(), own.tag(), own.node(), limit);
                                    *ours = joined.value_or(false);
-                                   return joined.map([](bool) {});
+                                   return joined.transform([](bool) {});
                                  },
                                  command_limit_ * 3)
-                           : tl::unexpected(worker.error());
+                           : std::unexpected(worker.error());
       if (!done)
         host_.warn(fmt::format("Cannot register path {}: {}; trying again", path, done.error().text()));
       if (!done || !*ours) continue;

@@ -15,7 +15,7 @@ class Script : public program::Service {
  public:
   static Result<std::unique_ptr<Script>> open(sdk::Host host, const sdk::Context& context) {
     std::unique_ptr<Script> made(new Script(host));
-    RETURN_IF_ERROR(made->plan(context).map([](auto&&) {}));
+    RETURN_IF_ERROR(made->plan(context).transform([](auto&&) {}));
     return made;
   }
 
@@ -26,7 +26,7 @@ class Script : public program::Service {
 
  protected:
   Result<program::Plan> plan(const sdk::Context& context) override {
-    RETURN_IF_ERROR(context.required("Script").map([](auto&&) {}));
+    RETURN_IF_ERROR(context.required("Script").transform([](auto&&) {}));
     const std::string path = path_from(context);
     if (!path.starts_with("/"))
       return fail(

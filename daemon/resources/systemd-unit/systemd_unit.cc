@@ -6,6 +6,7 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "base/io/fingerprint.h"
 #include "base/published_names.h"
@@ -138,8 +139,9 @@ class SystemdUnit : public sdk::Instance {
     // A socket would start it again at the next connection; not one whose stop is ordered. That is not
     // awaited: at a shutdown its turn comes after the cluster's service.
     for (const auto& trigger : unit.triggered_by)
-      RETURN_IF_ERROR(
-          units::Bus::shared().begin_job("StopUnit", trigger, "replace", order_patience).map([](auto&&) {}));
+      RETURN_IF_ERROR(units::Bus::shared()
+                          .begin_job("StopUnit", trigger, "replace", order_patience)
+                          .transform([](auto&&) {}));
     auto stopped = units::stop_unit(name_, time_limit(stop_timeout_, "systemd is stopping the unit."));
     if (!stopped && host_.cancelled())
       return fail(ErrorCode::cancelled, "The orderly stop was replaced by a forced stop");

@@ -48,7 +48,7 @@ struct Settings {
 class VolumeGroupResource : public sdk::Instance {
  public:
   static Result<std::unique_ptr<VolumeGroupResource>> open(sdk::Host host, const sdk::Context& context) {
-    RETURN_IF_ERROR(Settings::read(context).map([](auto&&) {}));
+    RETURN_IF_ERROR(Settings::read(context).transform([](auto&&) {}));
     return std::unique_ptr<VolumeGroupResource>(new VolumeGroupResource(host));
   }
   ~VolumeGroupResource() override { (void)terminate(); }
@@ -62,7 +62,8 @@ class VolumeGroupResource : public sdk::Instance {
     RETURN_IF_ERROR(check_group(settings, found));
     RETURN_IF_ERROR(check_not_a_clone(settings, found));
     if (found.activated_at_boot) {
-      RETURN_IF_ERROR(lvm.run({"vgchange", "--setautoactivation", "n", settings.group}).map([](auto&&) {}));
+      RETURN_IF_ERROR(
+          lvm.run({"vgchange", "--setautoactivation", "n", settings.group}).transform([](auto&&) {}));
       host_.info(
           fmt::format("Disabled the automatic activation of volume group {} at boot.", settings.group));
     }

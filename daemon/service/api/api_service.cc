@@ -6,6 +6,8 @@
 #include "core/commands/plan.h"
 #include "model/database/refusal.h"
 
+#include <utility>
+
 namespace holdfast {
 
 ApiService::ApiService(asio::io_context& io, NodeRuntime& runtime, BoundarySeal& seal,
@@ -108,7 +110,7 @@ void ApiService::seal_files(core::ApiRequested asked) {
   seal_.seal(std::move(plain), [this, id, asked = std::move(asked)](Result<api::Request> sealed) mutable {
     if (!sealed)
       return answer(asked.client,
-                    core::refusal(id, fail("Cannot store the checkpointed files", sealed.error()).value()));
+                    core::refusal(id, fail("Cannot store the checkpointed files", sealed.error()).error()));
     asked.request = std::move(*sealed);
     runtime_.deliver(std::move(asked));
   });

@@ -81,7 +81,7 @@ void Certificates::enroll(const pki::KeyPair& ca, const pki::EnrollAsk& request,
   const auto plan = plan_enrollment(request, runtime_.core().tree(), runtime_.config(), ca, time(nullptr));
   if (!plan) return reply(fail(plan.error()));
   const auto done = [answer = plan->answer, reply](const Status& committed) {
-    reply(committed.map([&] { return answer; }));
+    reply(committed.transform([&] { return answer; }));
   };
   runtime_.deliver(
       core::TransactionAsked{plan->transaction, fmt::format("node '{}' enrolled", request.node_name), done});

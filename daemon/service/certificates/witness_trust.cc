@@ -8,6 +8,8 @@
 #include "model/state/nodes.h"
 #include "witness/client/connection.h"
 
+#include <utility>
+
 namespace holdfast {
 namespace {
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <tuple>
+#include <utility>
 #include "base/time/clock.h"
 #include "journal/journal.h"
 #include "model/properties/bounds.h"

@@ -1,5 +1,6 @@
 #include "service/host/health_programs.h"
 #include <algorithm>
+#include <utility>
 #include "base/process/process.h"
 #include "base/process/search_path.h"
 #include "base/text/utf8.h"

@@ -1,6 +1,8 @@
 #include "service/logins/storage_logins.h"
 #include "journal/journal.h"
 
+#include <utility>
+
 namespace holdfast {
 namespace {
 

@@ -1,5 +1,6 @@
 #include "service/quorum_disk/quorum_disks.h"
 #include <map>
+#include <utility>
 #include "base/crc32c.h"
 #include "base/disk_identity.h"
 #include "base/text/utf8.h"

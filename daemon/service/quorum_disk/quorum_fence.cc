@@ -40,7 +40,7 @@ Status QuorumFence::register_ignore(scsi::Lun& lun, const core::LunOp& op) {
     if (holder->key.counter() == 0)
       fence_.forget(op.own);
     else if (holder->transport_id == host_id_ && node != op.own.node() && !fence_.is_unfinished(present))
-      return block(lun, holder->key, nvme::refuse_shared_host_id(node, host_id_).value());
+      return block(lun, holder->key, nvme::refuse_shared_host_id(node, host_id_).error());
   }
   return fence_.is_unfinished(present) ? Status{} : lun.register_key(present, op.own, op.deadline);
 }

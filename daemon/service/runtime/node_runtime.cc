@@ -8,6 +8,8 @@
 #include "model/properties/timing.h"
 #include "model/state/node_maintenance.h"
 
+#include <utility>
+
 namespace holdfast {
 namespace {
 

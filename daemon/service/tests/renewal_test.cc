@@ -49,8 +49,8 @@ struct Renewal : testing::Test {
     directory = mkdtemp(made);
     ca = *pki::create_authority("demo", cluster_id, 10);
     core::InitialCluster first{cluster_id, "demo", 3, "n1", {"lan=192.0.2.1"}, 0, {}};
-    commit(core::initial_database(first));
-    commit(core::Edit().set("nodes/2", core::node::Name, "n2").done());
+    EXPECT_TRUE(commit(core::initial_database(first)));
+    EXPECT_TRUE(commit(core::Edit().set("nodes/2", core::node::Name, "n2").done()));
     for (const NodeId id : {n1, n2}) install(id);
   }
   ~Renewal() override {

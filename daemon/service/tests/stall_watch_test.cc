@@ -8,6 +8,8 @@
 
 #include "journal/journal.h"
 
+#include <utility>
+
 namespace holdfast {
 namespace {
 std::string logged;

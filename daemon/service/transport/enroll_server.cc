@@ -6,6 +6,8 @@
 #include "base/io/frame.h"
 #include "pki/enroll.h"
 
+#include <utility>
+
 namespace holdfast::transport {
 namespace {
 

@@ -9,6 +9,8 @@
 #include "service/transport/enroll_server.h"
 #include "service/transport/peer_link.h"
 
+#include <utility>
+
 namespace holdfast::transport {
 namespace {
 

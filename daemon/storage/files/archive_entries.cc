@@ -78,7 +78,7 @@ Status complete_attributes(archive_entry* entry, const std::string& source, int 
 
 }  // namespace
 
-tl::unexpected<Error> archive_error(const std::string& action, archive* a, ErrorCode code) {
+std::unexpected<Error> archive_error(const std::string& action, archive* a, ErrorCode code) {
   const char* cause = archive_error_string(a);
   return fail(code, action + (cause ? std::string(": ") + cause : ""));
 }

@@ -49,6 +49,6 @@ class DiskEntries {
 };
 
 // Appends libarchive's description of the last error of `a` to `action`.
-tl::unexpected<Error> archive_error(const std::string& action, archive* a, ErrorCode code = ErrorCode::io);
+std::unexpected<Error> archive_error(const std::string& action, archive* a, ErrorCode code = ErrorCode::io);
 
 }  // namespace holdfast

@@ -14,7 +14,7 @@ namespace {
 
 constexpr int attempts_max = 10;
 
-tl::unexpected<Error> too_large() {
+std::unexpected<Error> too_large() {
   return fail(ErrorCode::full, "the checkpointed files are larger than 256 MiB, or 16 MiB compressed", 0,
               "List fewer files in CheckpointFiles, or keep the files on a shared disk of the group");
 }

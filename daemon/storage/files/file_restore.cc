@@ -49,7 +49,7 @@ std::string digest_of_entry(archive_entry* entry, std::string_view content) {
 Result<std::string> digest_of_file(const std::string& path, mode_t type) {
   Digest digest(type);
   if (type == S_IFLNK)
-    return read_link(path).map([&](const std::string& target) { return digest.add(target).finish(); });
+    return read_link(path).transform([&](const std::string& target) { return digest.add(target).finish(); });
   RETURN_IF_ERROR(read_pieces(path, [&](std::string_view piece) {
     digest.add(piece);
     return Status{};

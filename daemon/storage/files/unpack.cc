@@ -8,7 +8,7 @@
 namespace holdfast {
 namespace {
 
-tl::unexpected<Error> damaged_input(const Archive& from) {
+std::unexpected<Error> damaged_input(const Archive& from) {
   return archive_error("the archive is damaged", from.get(), ErrorCode::invalid_argument);
 }
 

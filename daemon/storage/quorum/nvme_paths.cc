@@ -1,6 +1,7 @@
 #include "storage/quorum/nvme_paths.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/strings.h"
 #include "iscsi/block/disk.h"

@@ -59,7 +59,7 @@ Status check_nvme_quorum(const std::string& device, uint16_t tag) {
   HOLDFAST_TRY(const bool admitted, nvme::admits_new_hosts(paths, nvme_check_limit));
   if (!admitted) return check_commands(device, tag);
   // The quorum relies only on rules of NVMe, so a target also passes if the test could not observe its wait.
-  return nvme::check_takeover(paths, tag, nvme_check_limit).map([](bool) {});
+  return nvme::check_takeover(paths, tag, nvme_check_limit).transform([](bool) {});
 }
 
 Status check_nvme_open_time(scsi::Lun& lun, const std::string& device) {

@@ -83,7 +83,7 @@ Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(const NodeConfig& config, uin
     if (!peers) peers = std::make_shared<witness::Peers>(known_peers(config));
     return witness::make_witness_lun(config, std::move(peers));
   }
-  RETURN_IF_ERROR(scsi::Attachment::parse_all(quorum.device).map([](auto&&) {}));
+  RETURN_IF_ERROR(scsi::Attachment::parse_all(quorum.device).transform([](auto&&) {}));
   return std::make_unique<scsi::PathsLun>(
       PathFinder(quorum.device, quorum.initiator_name, session, true, std::move(records)), make_path_lun,
       std::move(board));

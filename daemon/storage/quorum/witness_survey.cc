@@ -131,7 +131,7 @@ Status overwrite_start(scsi::Lun& lun, const NodeConfig& config, uint64_t epoch,
   };
   Status done = take();
   // After a reset, the LUN accepts writes only when its reservation has been read again.
-  if (done) done = lun.read_reservation(witness_timeout).map([](auto&&) {});
+  if (done) done = lun.read_reservation(witness_timeout).transform([](auto&&) {});
   if (done) done = lun.write(0, bytes.data(), bytes.size(), witness_timeout);
   // clear() gives the reservation back with all registrations; when we got nowhere, only our own is
   // withdrawn.

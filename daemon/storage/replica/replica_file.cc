@@ -61,7 +61,7 @@ ReplicaFile::~ReplicaFile() {
   sqlite3_close(handle_);
 }
 
-tl::unexpected<Error> ReplicaFile::failed() const {
+std::unexpected<Error> ReplicaFile::failed() const {
   return fail(
       is_the_file(sqlite3_extended_errcode(handle_)) ? ErrorCode::corrupt : ErrorCode::io,
       fmt::format("Cannot access the local replica of the cluster database: {}", sqlite3_errmsg(handle_)), 0,

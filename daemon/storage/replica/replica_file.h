@@ -58,7 +58,7 @@ class ReplicaFile {
   Result<api::History> read_entries(int kind, const api::HistoryRequest& request);
   Result<std::optional<uint64_t>> meta(const std::string& name);
   Status set_meta(const std::string& name, uint64_t value);
-  tl::unexpected<Error> failed() const;
+  std::unexpected<Error> failed() const;
 
   sqlite3* handle_ = nullptr;
   std::map<const char*, sqlite3_stmt*> prepared_;

@@ -24,7 +24,7 @@ constexpr int segment_bytes_max = 1220;
 // A connected endpoint waits this long for an endpoint with a lower rank.
 constexpr Duration head_start = Duration::milliseconds(200);
 
-tl::unexpected<Error> connect_error(const Endpoint& to, int error) {
+std::unexpected<Error> connect_error(const Endpoint& to, int error) {
   return fail(ErrorCode::unreachable, fmt::format("Cannot connect to {}", host_port(to.address, to.port)),
               error, "Check the firewall, and run on that machine: systemctl status holdfast-witness");
 }
@@ -61,7 +61,7 @@ uint64_t FailedAddresses::rank_of(const std::string& address) const {
 
 Dialer::Dialer(const std::vector<Endpoint>& endpoints, const FailedAddresses& failed)
     : head_start_ends_(uptime_now() + head_start),
-      error_(connect_error(endpoints.front(), ETIMEDOUT).value()) {
+      error_(connect_error(endpoints.front(), ETIMEDOUT).error()) {
   for (const auto& endpoint : endpoints) {
     if (auto started = start_connect(endpoint, endpoints.size() > 1))
       attempts_.push_back({endpoint, std::move(*started), failed.rank_of(endpoint.address)});
@@ -95,7 +95,7 @@ Result<Dialer::Connected> Dialer::next(Instant deadline) {
     socklen_t size = sizeof error;
     if (getsockopt(attempt.socket.get(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
     if (error == 0) return Connected{std::move(attempt.socket), attempt.endpoint.address};
-    error_ = connect_error(attempt.endpoint, error).value();
+    error_ = connect_error(attempt.endpoint, error).error();
   }
   return fail(error_);
 }

@@ -111,11 +111,11 @@ class WitnessLun final : public scsi::Lun {
   }
 
  private:
-  tl::unexpected<Error> failure(ErrorCode code, Error cause) const {
+  std::unexpected<Error> failure(ErrorCode code, Error cause) const {
     cause.code = code;
     return fail(fmt::format("Cannot use witness {}", config_.quorum.device), std::move(cause));
   }
-  tl::unexpected<Error> closed() const {
+  std::unexpected<Error> closed() const {
     return failure(ErrorCode::unreachable, {.message = "the session is closed"});
   }
 

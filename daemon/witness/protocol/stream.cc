@@ -13,7 +13,7 @@
 namespace holdfast::witness {
 namespace {
 
-tl::unexpected<Error> tls_setup_error() {
+std::unexpected<Error> tls_setup_error() {
   return fail(ErrorCode::invalid_argument, fmt::format("Cannot set up TLS: {}", pki::openssl_error()));
 }
 

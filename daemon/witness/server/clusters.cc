@@ -6,6 +6,8 @@
 #include "base/io/read_file.h"
 #include "base/text/plain_name.h"
 
+#include <utility>
+
 namespace holdfast::witness {
 
 struct Cluster {
@@ -27,7 +29,7 @@ bool is_cluster_id(const std::string& id) {
   return id.size() == 36 && is_alphanumeric(id, "-");
 }
 
-tl::unexpected<Error> unknown_cluster() {
+std::unexpected<Error> unknown_cluster() {
   return fail(ErrorCode::not_found, "the witness does not know this cluster", 0,
               "For an outside witness, run 'holdfast witness token' there. For a node, start its holdfastd");
 }

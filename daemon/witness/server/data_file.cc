@@ -13,7 +13,7 @@ namespace {
 
 constexpr off_t file_bytes = data_bytes + block_bytes;
 
-tl::unexpected<Error> conflict() {
+std::unexpected<Error> conflict() {
   return fail(ErrorCode::conflict, "reservation conflict");
 }
 
@@ -97,18 +97,18 @@ Status DataFile::read(uint64_t offset, std::string* bytes) {
   errno = EIO;  // for a short read
   if (pread(file_.get(), bytes->data(), bytes->size(), static_cast<off_t>(offset)) == std::ssize(*bytes))
     return {};
-  return close_after(file_error("read", path_).value());
+  return close_after(file_error("read", path_).error());
 }
 
 Status DataFile::write(uint64_t offset, const std::string& bytes) {
   errno = ENOSPC;  // for a short write
   if (pwrite(file_.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset)) == std::ssize(bytes))
     return {};
-  return close_after(file_error("write", path_).value());
+  return close_after(file_error("write", path_).error());
 }
 
 Status DataFile::sync() {
-  return fdatasync(file_.get()) == 0 ? Status() : close_after(file_error("sync", path_).value());
+  return fdatasync(file_.get()) == 0 ? Status() : close_after(file_error("sync", path_).error());
 }
 
 // A power cut can bring back the previous key, if the new holder has completed no write. It also ends all

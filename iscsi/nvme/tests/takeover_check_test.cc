@@ -9,6 +9,7 @@
 #include <map>
 #include <mutex>
 #include <thread>
+#include <utility>
 
 #include "base/bytes.h"
 #include "iscsi/nvme/decode.h"

@@ -13,6 +13,8 @@
 #include "model/schema/schema.h"
 #include "model/state/group_state.h"
 
+#include <utility>
+
 namespace holdfast::core {
 namespace {
 

@@ -16,6 +16,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "core/failover/executor/local_monitors.h"
 #include "core/failover/executor/resource_machine.h"

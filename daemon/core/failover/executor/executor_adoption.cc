@@ -1,6 +1,7 @@
 // Adopts resources from the previous incarnation (docs/internals/protocols/maintenance.md). The monitor's
 // states are accepted before the database is known, and are then evaluated normally.
 #include <algorithm>
+#include <utility>
 
 #include "core/failover/executor/executor.h"
 #include "model/state/group_state.h"

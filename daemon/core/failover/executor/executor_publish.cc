@@ -1,5 +1,6 @@
 // Builds the orders for plug-ins and the state updates for the database.
 #include <algorithm>
+#include <utility>
 
 #include "base/time/lifetimes.h"
 #include "core/failover/executor/executor.h"

@@ -1,5 +1,6 @@
 // The order in which related groups start and stop (R8).
 #include <algorithm>
+#include <utility>
 
 #include "core/failover/executor/executor.h"
 #include "model/properties/fields.h"

@@ -1,5 +1,6 @@
 // Keeps a resource on its node while its file system is full, because the disk is as full on every node.
 #include <algorithm>
+#include <utility>
 
 #include "core/failover/executor/executor.h"
 #include "core/failover/executor/space.h"

@@ -1,6 +1,7 @@
 #include "core/failover/executor/resource_machine.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
 #include "model/properties/bounds.h"

@@ -1,6 +1,7 @@
 #include "core/failover/takeover/takeovers.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/failover/placement/admission.h"
 #include "core/failover/placement/node_failures.h"

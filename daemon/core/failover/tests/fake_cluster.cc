@@ -1,6 +1,7 @@
 #include "core/failover/tests/fake_cluster.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/published_names.h"
 #include "model/state/group_state.h"

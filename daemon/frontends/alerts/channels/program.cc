@@ -52,7 +52,7 @@ Status call_program(const Recipient& recipient, const Alert& alert, const Origin
                       {"SUBJECT", alert.subject},
                       {"TEXT", alert.text}};
   for (const auto& [name, value] : own) command.environment["HOLDFAST_ALERT_" + name] = value;
-  return run_command(command, keep_waiting).map([](auto&&) {});
+  return run_command(command, keep_waiting).transform([](auto&&) {});
 }
 
 }  // namespace holdfast::alerts

@@ -65,7 +65,7 @@ Status send_trap(const Recipient& recipient, const Alert& alert, const Origin& o
                         {fmt::format("{}.1.{}", base, ++number), type, in_one_line(value, trap_text_max)});
   return with_private_file("snmp.conf", credentials_of(recipient), [&](const std::string& directory) {
     command.environment = {{"SNMPCONFPATH", "/etc/snmp:" + directory}};
-    return run_command(command, keep_waiting).map([](auto&&) {});
+    return run_command(command, keep_waiting).transform([](auto&&) {});
   });
 }
 

@@ -17,7 +17,7 @@ constexpr size_t password_bytes_min = 8, password_bytes_max = 255, user_bytes_ma
 constexpr const char* auth_protocols[] = {"MD5", "SHA", "SHA-224", "SHA-256", "SHA-384", "SHA-512"};
 constexpr const char* privacy_protocols[] = {"DES", "AES", "AES-192", "AES-256"};
 
-tl::unexpected<Error> refuse(const std::string& cause, std::string hint = {}) {
+std::unexpected<Error> refuse(const std::string& cause, std::string hint = {}) {
   return fail(ErrorCode::invalid_argument, "Cannot add the recipient: " + in_one_line(cause), 0,
               std::move(hint));
 }

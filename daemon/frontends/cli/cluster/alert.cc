@@ -163,7 +163,7 @@ int alert_test(Context& c, const AlertOptions& o) {
     if (const auto stored = alerts::write_test_result(*client, r, told.has_value()); !stored)
       print_warning(c, "Cannot record the result of the test: " + stored.error().text());
     if (!told)
-      return report(c, fail(fmt::format("Cannot notify '{}'", in_one_line(r.name)), told.error()).value());
+      return report(c, fail(fmt::format("Cannot notify '{}'", in_one_line(r.name)), told.error()).error());
     return done(c, fmt::format("Sent an alert to '{}': {}", in_one_line(r.name), alert.subject));
   }
   return report(

@@ -95,7 +95,7 @@ Status check_witness_is_spare(Context& context, const NodeConfig& c) {
 Result<std::vector<std::string>> wipe_witnesses(Context& context, const NodeConfig& c, bool force) {
   const auto witnesses = find_witnesses(c);
   if (witnesses.empty())
-    return context.environment.wipe_quorum(c).map([&] { return std::vector{redact(c.quorum.device)}; });
+    return context.environment.wipe_quorum(c).transform([&] { return std::vector{redact(c.quorum.device)}; });
   RETURN_IF_ERROR(check_no_live_owner(witnesses));
   for (const auto& [device, config, superblock, alive] : witnesses) {
     if (superblock || superblock.error().code == ErrorCode::foreign || !node_of_witness(device).empty())

@@ -144,7 +144,7 @@ class NetworkChange {
     });
   }
 
-  tl::unexpected<Error> no_other_network(const char* action) const {
+  std::unexpected<Error> no_other_network(const char* action) const {
     return fail(ErrorCode::busy,
                 with_reason(fmt::format("Cannot {} network '{}': no other network reaches all nodes", action,
                                         options_.name),

@@ -58,7 +58,7 @@ int witness_token(Context& context, const WitnessOptions& options) {
                    fmt::format("Cannot create a token: '{}' is not a routable IP address", options.address),
                    "Specify the IPv4 or IPv6 address at which the nodes reach this machine"});
   const auto reply = ask_local_witness(options.dir, witness::Request::TOKEN);
-  if (!reply) return report(context, fail("Cannot create a token", reply.error()).value());
+  if (!reply) return report(context, fail("Cannot create a token", reply.error()).error());
   const witness::OutsideName name{{options.address, static_cast<uint16_t>(reply->port())},
                                   witness::pin_of(reply->fingerprint())};
   const std::string token = witness::Token{name.text(), reply->secret()}.text();
@@ -78,7 +78,7 @@ int witness_join(Context& context, const WitnessOptions& options) {
       return join_witness(context, config, token);
     });
   });
-  if (!device) return report(context, fail("Cannot join the witness", device.error()).value());
+  if (!device) return report(context, fail("Cannot join the witness", device.error()).error());
   if (context.json)
     print_json(context.out, Json{{"done", true}, {"device", *device}});
   else
@@ -89,7 +89,7 @@ int witness_join(Context& context, const WitnessOptions& options) {
 
 int witness_list(Context& context, const WitnessOptions& options) {
   const auto reply = ask_local_witness(options.dir, witness::Request::LIST);
-  if (!reply) return report(context, fail("Cannot list the clusters of the witness", reply.error()).value());
+  if (!reply) return report(context, fail("Cannot list the clusters of the witness", reply.error()).error());
   Json clusters = Json::array();
   std::string lines;
   for (const auto& cluster : reply->clusters()) {
@@ -110,7 +110,7 @@ int witness_remove(Context& context, const WitnessOptions& options) {
     return no;
   if (const auto reply = ask_local_witness(options.dir, witness::Request::REMOVE, options.cluster_id); !reply)
     return report(context,
-                  fail(fmt::format("Cannot remove cluster {}", options.cluster_id), reply.error()).value());
+                  fail(fmt::format("Cannot remove cluster {}", options.cluster_id), reply.error()).error());
   if (context.json)
     print_json(context.out, Json{{"done", true}});
   else
@@ -120,7 +120,7 @@ int witness_remove(Context& context, const WitnessOptions& options) {
 
 Result<std::string> first_quorum_device(const std::string& given, const std::string& node_name) {
   if (given.starts_with(witness::Token::prefix))
-    return witness::Token::parse(given).map([](const auto& token) { return token.device; });
+    return witness::Token::parse(given).transform([](const auto& token) { return token.device; });
   if (!is_file_witness(given)) return disk::name_for_every_boot(given);
   if (node_of_witness(given) == node_name) return given;
   return fail(
@@ -131,7 +131,7 @@ Result<std::string> first_quorum_device(const std::string& given, const std::str
 
 Status prepare_first_witness(const Context& context, const NodeConfig& config, const std::string& given) {
   if (given.starts_with(witness::Token::prefix))
-    return join_witness(context, config, given).map([](const auto&) {});
+    return join_witness(context, config, given).transform([](const auto&) {});
   return has_witness_unit(context, config) ? control_witness_unit(context, "start") : Status();
 }
 

@@ -80,7 +80,7 @@ class ConfigCopy {
     for (const Target& target : targets_)
       if (target.error)
         exit_code =
-            report(context_, fail("Cannot copy the files to node " + target.node, *target.error).value());
+            report(context_, fail("Cannot copy the files to node " + target.node, *target.error).error());
     return result ? exit_code : result;
   }
 

@@ -161,7 +161,7 @@ Result<std::string> replace_files(const Replacement& replacement) {
   auto remark = restore_files(replacement.new_archive, replacement.paths,
                               {.state_dir = backup_directory, .resource = replacement.group});
   if (!remark) remark.error().hint = "Correct the cause, and repeat the command";
-  return remark.map(trim);
+  return remark.transform(trim);
 }
 
 }  // namespace holdfast::cli::config_files

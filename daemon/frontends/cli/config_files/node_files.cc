@@ -98,15 +98,14 @@ Result<Message> NodeFiles::send(const std::string& node, Message request) const 
 Result<Snapshot> NodeFiles::read(const std::string& node, const std::vector<std::string>& paths,
                                  bool follow_links) const {
   return checked([&] {
-    return send(node, {{"paths", paths}, {"follow_links", follow_links}}).map([](const Message& answer) {
-      return answer.get<Snapshot>();
-    });
+    return send(node, {{"paths", paths}, {"follow_links", follow_links}})
+        .transform([](const Message& answer) { return answer.get<Snapshot>(); });
   });
 }
 
 Result<std::string> NodeFiles::replace(const std::string& node, const Replacement& replacement) const {
   return checked([&] {
-    return send(node, {{"replacement", replacement}}).map([](const Message& answer) {
+    return send(node, {{"replacement", replacement}}).transform([](const Message& answer) {
       return answer.get<std::string>();
     });
   });

@@ -30,7 +30,8 @@ class ExportReader {
  private:
   using Kind = DocumentValue::Kind;
 
-  tl::unexpected<Error> refuse(const DocumentValue& at, const std::string& what, const char* expected) const {
+  std::unexpected<Error> refuse(const DocumentValue& at, const std::string& what,
+                                const char* expected) const {
     return fail(
         error_at(file_, at.line, fmt::format("{}: expected {}, found {}", what, expected, at.found())));
   }

@@ -73,7 +73,7 @@ Status reserve_for_cluster(scsi::Lun& lun, const scsi::ProbeReport& disk, Reserv
   if (disk.reservation.held()) return replace_holder(lun, disk, key);
   RETURN_IF_ERROR(scsi::reserve_idle(lun, key, type, reserve_timeout));
   // The next owner trusts this reservation, so use the reset wherever there is one.
-  return scsi::reset_if_possible(lun, disk.capabilities, reserve_timeout).map([](bool) {});
+  return scsi::reset_if_possible(lun, disk.capabilities, reserve_timeout).transform([](bool) {});
 }
 
 }  // namespace
@@ -107,7 +107,7 @@ int disk_reserve(Context& context, const ReserveOptions& given) {
   const bool is_online =
       *unproved &&
       resource_of_disk(context.socket.empty() ? config->socket_path() : context.socket, o.device, disk)
-          .map([](const auto& resource) { return resource.state_text() == "Online"; })
+          .transform([](const auto& resource) { return resource.state_text() == "Online"; })
           .value_or(false);
   const bool was_reserved = disk.reservation.held() && (!*unproved || is_online);
   if (!was_reserved) {

@@ -79,7 +79,7 @@ Status add_from_file(Context& context, const std::string& given, std::vector<api
 // Not out of a status, which takes the longer the more groups there are.
 template <core::Field F>
 auto read_field(client::Client& client, const std::string& path, const F& field) {
-  return client.read_tree(path, service_timeout, 1).map([&](const tree::Tree& read) {
+  return client.read_tree(path, service_timeout, 1).transform([&](const tree::Tree& read) {
     core::Tree::Key found;
     for (const auto& key : read.keys())
       if (key.path() == path) found.values.insert(key.values().begin(), key.values().end());

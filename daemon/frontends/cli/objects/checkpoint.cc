@@ -119,7 +119,7 @@ int checkpoint_restore(Context& c, const CheckpointOptions& o) {
       append_item(read.error().hint, ". ", "If other nodes can read the version, add --force");
       return report(c, fail(fmt::format("Cannot restore version {} of resource '{}'", o.version, o.resource),
                             read.error())
-                           .value());
+                           .error());
     }
   api::Command command;
   command.set_verb(api::Command::RESOURCE_RESTORE);

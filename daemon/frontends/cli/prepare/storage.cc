@@ -226,7 +226,7 @@ Status send_command(const Context& context, client::Client& client, api::Command
   command.set_object(object);
   command.set_target(target);
   command.set_wait_ms(std::max<uint32_t>(context.wait_seconds, 60) * 1000);
-  return client.command(command, service_timeout).map([](const auto&) {});
+  return client.command(command, service_timeout).transform([](const auto&) {});
 }
 
 Result<Json> mount_storage(Context& context, client::Client& client, const std::string& name) {

@@ -10,6 +10,8 @@
 #include "model/health/test_results.h"
 #include "netaddr/address.h"
 
+#include <utility>
+
 namespace holdfast::setup {
 namespace {
 

@@ -50,7 +50,7 @@ Step membership_step(const Host& host);
 inline constexpr const char* witness_token_command =
     "systemctl enable --now holdfast-witness && holdfast witness token --address ADDRESS";
 
-inline tl::unexpected<Error> refusal(std::string message, std::string hint) {
+inline std::unexpected<Error> refusal(std::string message, std::string hint) {
   return fail(ErrorCode::invalid_argument, std::move(message), 0, std::move(hint));
 }
 

@@ -6,6 +6,8 @@
 #include "model/quorum/witnesses.h"
 #include "witness/client/names.h"
 
+#include <utility>
+
 namespace holdfast::setup {
 namespace {
 

@@ -152,7 +152,7 @@ class Session {
     return {};
   }
 
-  tl::unexpected<Error> cancelled() const {
+  std::unexpected<Error> cancelled() const {
     return fail(ErrorCode::cancelled,
                 steps_.empty() ? "Cancelled: nothing was changed"
                                : "Cancelled: the finished steps stay, and no shared disk was changed");

@@ -8,6 +8,8 @@
 #include "iscsi/block/client_volumes.h"
 #include "iscsi/block/multipath.h"
 
+#include <utility>
+
 namespace holdfast::setup {
 namespace {
 

@@ -263,13 +263,7 @@ Status Service::is_alive() {
 }
 
 Service::Lock Service::try_lock_actions(Duration limit) const {
-#ifdef __SANITIZE_THREAD__
-  using Clock =
-      std::chrono::system_clock;  // GCC 12 does not observe a lock with a deadline on another clock.
-#else
-  using Clock = std::chrono::steady_clock;
-#endif
-  return {actions_, Clock::now() + std::chrono::milliseconds(limit.ms())};
+  return {actions_, std::chrono::steady_clock::now() + std::chrono::milliseconds(limit.ms())};
 }
 
 // Empty when terminate came meanwhile.

@@ -54,7 +54,7 @@ Status start_transient(const std::string& name, const std::function<int(sd_bus_m
 Status follow_shutdowns(Duration limit) {
   auto made = start_transient(shutdown_name, add_shutdown_properties, limit);
   if (made || made.error().code != ErrorCode::already_exists) return made;
-  return Bus::shared().begin_job("StartUnit", shutdown_name, "replace", limit).map([](auto&&) {});
+  return Bus::shared().begin_job("StartUnit", shutdown_name, "replace", limit).transform([](auto&&) {});
 }
 
 }  // namespace

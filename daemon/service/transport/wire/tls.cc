@@ -52,7 +52,7 @@ int tolerate_dates(int ok, X509_STORE_CTX* store) {
   return 1;
 }
 
-tl::unexpected<Error> unusable(const std::string& what) {
+std::unexpected<Error> unusable(const std::string& what) {
   return fail(ErrorCode::invalid_argument, what, 0, "Check the certificate files with: holdfastd --check");
 }
 

@@ -41,7 +41,7 @@ struct Cleaner {
 using Cleaners = std::map<std::string, Cleaner>;  // by kind of record
 
 // The error of a Cleaner whose record has `defect`.
-inline tl::unexpected<Error> damaged_cleanup_record(const std::string& defect) {
+inline std::unexpected<Error> damaged_cleanup_record(const std::string& defect) {
   return fail(
       ErrorCode::corrupt,
       fmt::format("Cannot stop a resource after a crash of its monitor: its cleanup record has {}", defect),

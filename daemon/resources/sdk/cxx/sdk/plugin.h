@@ -74,7 +74,7 @@ holdfast_plugin plugin_table(const char* type, const char* description, uint32_t
   t.open = [](const holdfast_host* host, const holdfast_context* context, void** instance,
               holdfast_answer* answer) {
     auto made = Type::open(Host(host), Context(context));
-    if (!made) return put(answer, Status(tl::unexpected(made.error())));
+    if (!made) return put(answer, Status(std::unexpected(made.error())));
     *instance = static_cast<Instance*>(made->release());
     return static_cast<int>(HOLDFAST_OK);
   };
