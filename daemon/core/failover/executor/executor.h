@@ -127,7 +127,7 @@ class Executor {
     bool wanted = false;           // The resource should start as soon as possible.
     bool started_here = false;     // and wanted ever since, so it restarts in place
     bool alone = false;            // Its plug-in has crashed a shared monitor.
-    bool replaced = false;         // The resource was created again or changed its group.
+    bool replaced = false;         // The resource may have been created again, or have changed its group.
     bool inherits_object = false;  // Another resource may have used its object on a node that was removed.
     bool uses_files = false;       // As last reported to the host.
     bool awaits_storage = false;   // As last sent to the monitor.

@@ -49,14 +49,16 @@ void Executor::recognize_old_failures(Instant now) {
   for (auto& [name, local] : locals_) {
     if (active(local)) continue;
     const ResourceState state = resource_state(tree, name);
+    const auto facts = failover::read_resource(tree, name);
+    const auto group = failover::read_group(tree, facts.group);
+    // The resource may have changed its group or type while holdfastd was down.
+    if (state == ResourceState::offline || group.owner != host_.self()) local.replaced = true;
     if (state == ResourceState::offline) {
       local.started_here = false;
       local.machine.forget_failures();
     } else if (state == ResourceState::failed) {
       settle(name, local, now);
-      const auto facts = failover::read_resource(tree, name);
-      if (!failover::failure_moves_group(tree, failover::read_group(tree, facts.group), facts))
-        local.machine.cancel_restart(now);
+      if (!failover::failure_moves_group(tree, group, facts)) local.machine.cancel_restart(now);
     }
   }
 }
