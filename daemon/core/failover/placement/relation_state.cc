@@ -20,7 +20,7 @@ NodeId next_owner(const Tree& tree, const Tree::Key& group, NodeSet members) {
   const NodeId move_to{group.get(group::MoveTo)}, owner{group.get(group::Owner)};
   const bool stays = move_to.is_none() || group.get(group::Maintenance) ||
                      tree.get("cluster", cluster::Maintenance) ||
-                     (!members.contains(owner) && in_maintenance(tree, owner));
+                     (members.contains(owner) ? !members.contains(move_to) : in_maintenance(tree, owner));
   return stays ? owner : move_to;
 }
 

@@ -14,7 +14,7 @@ namespace holdfast::core::failover {
 // True if the group may still run, and the cluster cannot stop it: in maintenance, or after a failed stop.
 bool cannot_be_stopped(const Tree& tree, const std::string& group, NodeSet members);
 
-// Returns the destination of a move that maintenance does not postpone, or else the owner.
+// Returns the destination of a move, or the owner if maintenance postpones the move or the destination is down.
 NodeId next_owner(const Tree& tree, const Tree::Key& group, NodeSet members);
 
 // Caches its answers, and so is invalid after the next change of the tree.
