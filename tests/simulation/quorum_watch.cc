@@ -30,11 +30,14 @@ std::string QuorumWatch::landed(const LogicalUnit::Write& write) {
     owner_ = superblock->ballot() == promised_ ? write.by : "";
     return "";
   }
-  const bool continues = write.by == owner_;
+  // A rebuild on another LUN takes its epoch from a replica, and so may use the last epoch of this LUN again.
+  const bool continues =
+      write.by == owner_ || superblock->created_wall_ms() > created_wall_ms_.value_or(UINT64_MAX);
   if (superblock->epoch() < epoch_ || (superblock->epoch() == epoch_ && !continues))
     return "I1: " + who + " wrote the superblock of epoch " + std::to_string(superblock->epoch()) +
            " after that of epoch " + std::to_string(epoch_);
   epoch_ = superblock->epoch();
+  created_wall_ms_ = superblock->created_wall_ms();
   owner_ = write.by;
   return "";
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -23,6 +24,7 @@ class QuorumWatch {
  private:
   std::set<int> excused_;
   uint64_t epoch_ = 1;
+  std::optional<uint64_t> created_wall_ms_;  // of the newest superblock
   uint64_t witness_id_ = 0, promised_ = 0;
   std::string owner_;  // signature; "" = nobody since the LUN was formatted
 };

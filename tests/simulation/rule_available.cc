@@ -329,10 +329,13 @@ bool FailbackRule::could_fail_back(const Group& group, int node) const {
       group.is_outside_failback_window || services_.was_quarantined(node) ||
       std::ranges::any_of(services_.related(group), &Group::is_undecided))
     return false;
-  // A group with PreferApartFrom stays until its neighbour is online, which maintenance can postpone.
+  // A group with PreferApartFrom stays until its neighbour is online. Maintenance and a late disk postpone that.
+  const auto is_late_disk = [](const Resource& resource) {
+    return resource.is_disk && resource.state == core::ResourceState::online_pending;
+  };
   if (const Group* avoided = services_.find(group.avoids);
-      avoided != nullptr && avoided->is_exempt && avoided->is_wanted && avoided->owner == group.owner &&
-      services_.node_of(*avoided) == 0)
+      avoided != nullptr && (avoided->is_exempt || std::ranges::any_of(avoided->resources, is_late_disk)) &&
+      avoided->is_wanted && avoided->owner == group.owner && services_.node_of(*avoided) == 0)
     return false;
   return std::ranges::all_of(services_.groups(), [&](const auto& entry) {
     const Group& other = entry.second;

@@ -70,6 +70,7 @@ Services::Resource Services::read_resource(const core::Tree& tree, const std::st
   Resource resource;
   resource.name = name;
   resource.is_storage = type == "physical-disk" || type == "filesystem";
+  resource.is_disk = type == "physical-disk";
   resource.is_agent = type == "ocf-agent";
   resource.is_service = !resource.is_storage && type != "ip-address" && type != "network-name";
   if (type == "generic-program" || resource.is_agent) {

@@ -29,7 +29,7 @@ class Services {
     Target* disk = nullptr;
     std::string disk_to_reserve;  // Set while the message of a disk asks for 'holdfast disk reserve'.
     bool is_wanted = false;       // Its dependencies are wanted too.
-    bool is_storage = false, is_agent = false, is_service = false;
+    bool is_storage = false, is_disk = false, is_agent = false, is_service = false;
     std::set<int> permitted;
     // A veto expires by the wall clock. Until all clocks have passed its end, the nodes may disagree about
     // it.
