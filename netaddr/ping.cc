@@ -58,7 +58,7 @@ class Pinger {
     if (fd_ < 0) return fail(ErrorCode::permission, "Cannot send pings", errno);
     const int on = 1, room = 4 << 20;
     // Forbid fragmentation, and ignore the cached path MTU.
-    const int whole = is_v4_ ? int{IP_PMTUDISC_PROBE} : int{IPV6_PMTUDISC_PROBE};
+    const int whole = is_v4_ ? IP_PMTUDISC_PROBE : IPV6_PMTUDISC_PROBE;
     setsockopt(fd_, is_v4_ ? IPPROTO_IP : IPPROTO_IPV6, is_v4_ ? IP_MTU_DISCOVER : IPV6_MTU_DISCOVER, &whole,
                sizeof whole);
     setsockopt(fd_, SOL_SOCKET, SO_TIMESTAMPNS, &on, sizeof on);

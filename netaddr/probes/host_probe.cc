@@ -113,7 +113,7 @@ Result<Descriptor> open_icmp(const Interface& interface, int family, uint8_t ans
   blocked[answer_type / 32] &= ~(uint32_t{1} << answer_type % 32);
   if (icmp.get() < 0 ||
       setsockopt(icmp.get(), SOL_SOCKET, SO_BINDTOIFINDEX, &interface.index, sizeof interface.index) != 0 ||
-      setsockopt(icmp.get(), is_v4 ? int{SOL_RAW} : int{IPPROTO_ICMPV6}, is_v4 ? icmp_filter : ICMP6_FILTER,
+      setsockopt(icmp.get(), is_v4 ? SOL_RAW : int{IPPROTO_ICMPV6}, is_v4 ? icmp_filter : ICMP6_FILTER,
                  blocked.data(), is_v4 ? sizeof blocked[0] : sizeof blocked) != 0)
     return fail(ErrorCode::io, fmt::format("Cannot open an ICMP socket on {}", interface.name), errno);
   return icmp;

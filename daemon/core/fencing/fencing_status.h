@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/ids.h"
+#include "base/time/time.h"
 #include "model/database/tree.h"
 #include "proto/api.pb.h"
 

@@ -46,7 +46,8 @@ void each_label(std::string_view labels, Visit visit) {
     labels.remove_prefix(std::min(labels.size(), one.size() + 1));
     auto equals = one.find('=');
     uint64_t number = 0;
-    std::from_chars(one.data(), one.data() + equals, number);
+    const std::string_view digits = one.substr(0, equals);
+    std::from_chars(digits.data(), digits.data() + digits.size(), number);
     visit(number, one.substr(equals + 1));
   }
 }

@@ -48,8 +48,8 @@ class JsonReader : public nlohmann::json::json_sax_t {
   explicit JsonReader(std::string file) : file_(std::move(file)) {}
 
   Result<DocumentValue> read(std::string_view text) {
-    if (!nlohmann::json::sax_parse(LineCounter{text.data(), &line_}, LineCounter{text.data() + text.size()},
-                                   this))
+    if (!nlohmann::json::sax_parse(LineCounter{std::to_address(text.begin()), &line_},
+                                   LineCounter{std::to_address(text.end())}, this))
       return fail(error_);
     return std::move(root_);
   }

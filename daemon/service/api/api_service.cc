@@ -131,8 +131,9 @@ void ApiService::answer(uint64_t client, api::Response response) {
   if (!response.has_files()) return socket_.send(client, response);
   const uint64_t id = response.id();
   seal_.open(std::move(response), [this, client, id](Result<api::Response> opened) {
-    if (!opened) opened = fail("Cannot read the checkpointed files", opened.error());
-    socket_.send(client, opened ? std::move(*opened) : core::refusal(id, opened.error()));
+    if (opened) return socket_.send(client, *opened);
+    socket_.send(client,
+                 core::refusal(id, fail("Cannot read the checkpointed files", opened.error()).error()));
   });
 }
 

@@ -57,7 +57,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void close() {
     closed_ = true;
     asio::error_code ignored;
-    socket_.close(ignored);
+    (void)socket_.close(ignored);
   }
 
  private:

@@ -58,7 +58,7 @@ struct Owner final : LogSource {
       return reachable.find(device_of[op.slot]) != std::string::npos;
     });
     if (found == commands.end()) return false;
-    const LunOp op = *found;
+    const LunOp op = std::move(*found);
     commands.erase(found);
     if (op.kind == LunOp::Kind::write) writes[device_of[op.slot]].push_back(op);
     LunResult result = devices.at(device_of[op.slot]).execute(static_cast<sim::Nexus>(id), op);
