@@ -11,7 +11,7 @@ set(HOLDFAST_FULL_OPTIONS "")
 set(HOLDFAST_LIGHT_OPTIONS $<$<CONFIG:RelWithDebInfo>:-O1>)
 set(HOLDFAST_TEST_OPTIONS -O0)
 
-# Sources must still include the headers that they use: the linter does not use these.
+# Sources must still include the headers that they use: the clang builds do not use these.
 function(holdfast_precompile profile)
   set(target holdfast_headers_${profile})
   add_library(${target} OBJECT EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/packaging/cmake/headers.cc)

@@ -13,6 +13,7 @@ CONFIG = HERE.parents[1] / ".clang-tidy"
 #: Other releases have different checks.
 RELEASE = "22"
 CLANG, CLANG_TIDY = f"clang++-{RELEASE}", f"clang-tidy-{RELEASE}"
+LIBRARIES = HERE / "libraries.h"
 PLUGIN_SOURCE = HERE / "skip_libraries.cc"
 PLUGIN_FLAGS = ["-std=c++23", "-isystem", f"/usr/lib/llvm-{RELEASE}/include"]
 
@@ -33,6 +34,10 @@ def build_plugin() -> pathlib.Path:
         subprocess.run([CLANG, *PLUGIN_FLAGS, "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", PLUGIN_SOURCE, "-o", partial], check=True)
         partial.rename(plugin)
     return plugin
+
+
+def precompile_libraries(output: pathlib.Path, flags: list[str]) -> None:
+    subprocess.run([CLANG, *flags, "-xc++-header", "-fpch-instantiate-templates", LIBRARIES, "-o", output], check=True)
 
 
 @dataclasses.dataclass
@@ -56,7 +61,7 @@ class ClangTidy:
             self.digests[name] = digest(pathlib.Path(name).read_bytes(), name in self.covered)
         return self.digests[name]
 
-    def check(self, name: str, flags: list[str]) -> Result:
+    def check(self, name: str, flags: list[str], precompiled: pathlib.Path | None = None) -> Result:
         scan = subprocess.run([CLANG, *flags, "-M", name], capture_output=True, text=True)
         if scan.returncode != 0:
             return Result([name], f"{name}: Cannot list the included files:\n{scan.stderr}")
@@ -67,7 +72,8 @@ class ClangTidy:
             return Result(inputs, cached=True)
         reported = json.dumps([{"name": path} for path in inputs if path in self.covered])
         done = subprocess.run([CLANG_TIDY, "--quiet", f"--load={self.plugin}", f"--config-file={CONFIG}", "--header-filter=.*",
-                               f"--line-filter={reported}", name, "--", *flags], capture_output=True, text=True)
+                               f"--line-filter={reported}", name, "--", *flags, *(["-include-pch", precompiled] if precompiled else [])],
+                              capture_output=True, text=True)
         if done.returncode != 0:
             return Result(inputs, f"{done.stdout}{done.stderr}{name}: clang-tidy exited with status {done.returncode}")
         marker.touch()

@@ -13,6 +13,7 @@ import clang_tidy
 from lint_scope import ROOT, exempt_files, project_files
 
 BUILD = ROOT / "build/dev"
+PRECOMPILED = BUILD / "libraries.pch"
 
 
 def flags_for(name: str, commands: dict[str, str]) -> list[str]:
@@ -26,9 +27,13 @@ def flags_for(name: str, commands: dict[str, str]) -> list[str]:
 
 
 def check_files(tidy: clang_tidy.ClangTidy, names: set[str], commands: dict[str, str]) -> list[clang_tidy.Result]:
+    def check(name: str) -> clang_tidy.Result:
+        flags = flags_for(name, commands)
+        return tidy.check(name, flags, PRECOMPILED if "-xc++" in flags else None)
+
     results, started = [], time.monotonic()
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        for result in pool.map(lambda name: tidy.check(name, flags_for(name, commands)), sorted(names)):
+        for result in pool.map(check, sorted(names)):
             results.append(result)
             if result.findings:
                 print(result.findings, flush=True)
@@ -44,6 +49,7 @@ def main() -> int:
     commands = {entry["file"]: entry["command"] for entry in json.loads((BUILD / "compile_commands.json").read_text())}
     # The kernel module needs a kernel's build system. The lab checks the module with sparse.
     covered = {str(ROOT / name) for name in project_files("*.c", "*.cc", "*.h", "*.hpp", ":!kmod") if name not in exempt}
+    clang_tidy.precompile_libraries(PRECOMPILED, flags_for(str(ROOT / "base/error.cc"), commands))
     tidy = clang_tidy.ClangTidy(ROOT, covered)
     results = check_files(tidy, {name for name in covered if name.endswith((".c", ".cc"))}, commands)
     unchecked_headers = covered.difference(*(result.inputs for result in results))
