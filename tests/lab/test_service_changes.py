@@ -96,6 +96,7 @@ def test_programs_scripts_agents_addresses_and_names(pair):
     first.check("mv /srv/program /srv/program.old")
     pair.wait_warning("Cannot use /srv/program")
     first.check("cp /srv/program.old /srv/program")
+    pair.wait_warning("Cannot use /srv/program", present=False)
     pair.holdfast("cluster maintenance resource:classic")
     first.check("/usr/local/lib/classic stop && /usr/local/lib/classic start")
     pair.holdfast("cluster maintenance resource:classic --off")
