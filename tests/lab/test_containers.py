@@ -83,7 +83,7 @@ def test_they_move_with_their_resources(cluster):
     cluster.wait("all run", lambda: living(owner) == set(RESOURCES), STARTS)
     assert not [warning for warning in cluster.status(owner).get("warnings", []) if "resource" in warning]
     cluster.wait("only the unnamed container has a note",
-                 lambda: re.findall(r"resource '(\w+)': Holdfast has guessed", owner.check("holdfast status")) == ["nameless"], STARTS)
+                 lambda: re.findall(r"Note: Resource '(\w+)': Holdfast has guessed", owner.check("holdfast status")) == ["nameless"], STARTS)
     other.check(f"holdfast --wait 240 group move --no-hold web {other.name}", timeout=300)
     assert living(owner) == set()
     cluster.wait("all run on the other node", lambda: living(other) == set(RESOURCES), STARTS)
