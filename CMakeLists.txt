@@ -71,6 +71,9 @@ include(packaging/cmake/Targets.cmake)
 foreach(part base kmod iscsi netaddr fs-hooks daemon packaging)
   add_subdirectory(${part})
 endforeach()
+# Each heartbeat or database update runs through these targets.
+set_property(TARGET holdfast_database holdfast_core_quorum holdfast_core_update holdfast_transport holdfast_runtime holdfastd_objects
+  PROPERTY HOLDFAST_HOT ON)
 if(BUILD_TESTING)
   add_subdirectory(tests)
 endif()

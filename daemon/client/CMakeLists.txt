@@ -1,5 +1,5 @@
 # libholdfast: the cluster API for applications and the holdfast command.
-holdfast_library(holdfast_client SOURCES client.cc elsewhere.cc api_json.cc LINK holdfast_codes holdfast_config holdfast_pki holdfast_block)
+holdfast_library(holdfast_client LIGHT SOURCES client.cc elsewhere.cc api_json.cc LINK holdfast_codes holdfast_config holdfast_pki holdfast_block)
 target_include_directories(holdfast_client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
 holdfast_test(client_test THREADED SOURCES tests/client_test.cc LINK holdfast_client)
 

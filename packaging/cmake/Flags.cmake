@@ -8,6 +8,16 @@ target_compile_options(holdfast_flags INTERFACE -Wall -Wextra -fno-strict-aliasi
   "$<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-array-bounds;-Wno-restrict;-Wno-stringop-overflow;-Wno-stringop-overread>")
 # With -fPIC, GCC otherwise inlines no exported function, because another library could replace it.
 target_compile_options(holdfast_flags INTERFACE -fno-semantic-interposition)
+# holdfastd and the monitor are locked in memory. GCC may enlarge code by inlining only in a target with the property HOLDFAST_HOT.
+set(is_cold $<NOT:$<BOOL:$<TARGET_PROPERTY:HOLDFAST_HOT>>>)
+target_compile_options(holdfast_flags INTERFACE
+  "$<$<AND:${is_cold},$<COMPILE_LANG_AND_ID:CXX,GNU>>:--param=inline-unit-growth=0;--param=large-unit-insns=0>")
+# Some linkers add an obsolete hash section by default.
+target_link_options(holdfast_flags INTERFACE LINKER:--hash-style=gnu)
+# Packed relocations make the locked programs smaller too. The loader reads them since glibc 2.36.
+include(CheckSymbolExists)
+check_symbol_exists(DT_RELR elf.h HOLDFAST_HAS_RELR)
+set(HOLDFAST_PACKED_RELOCATIONS $<$<BOOL:${HOLDFAST_HAS_RELR}>:LINKER:-z,pack-relative-relocs>)
 if(CMAKE_UNITY_BUILD)
   # GCC takes the included sources for headers, and would warn about each member of a file-local type.
   target_compile_options(holdfast_flags INTERFACE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-subobject-linkage>)
@@ -45,6 +55,6 @@ elseif(HOLDFAST_SANITIZE STREQUAL "thread")
   target_link_options(holdfast_flags INTERFACE -fsanitize=thread)
 else()
   # Service and monitor are locked in memory as a whole, so they carry no function that they never call.
-  target_compile_options(holdfast_flags INTERFACE $<$<CONFIG:RelWithDebInfo>:-ffunction-sections>)
+  target_compile_options(holdfast_flags INTERFACE "$<$<CONFIG:RelWithDebInfo>:-ffunction-sections;-fdata-sections>")
   target_link_options(holdfast_flags INTERFACE $<$<CONFIG:RelWithDebInfo>:LINKER:--gc-sections>)
 endif()

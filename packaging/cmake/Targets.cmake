@@ -4,11 +4,11 @@
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
 # A compile profile is an optimization level with its precompiled headers.
-#   FULL   the build type's level: holdfastd, the monitor, plug-ins and the simulation
-#   LIGHT  -O1: the CLI and other programs that take no part in a failover
+#   FULL   the build type's level: the core, its drivers, the monitor and the simulation
+#   LIGHT  -Os: the CLI, the plug-ins, and other code that is rarely run or mostly waits for the kernel
 #   TEST   -O0: test code
 set(HOLDFAST_FULL_OPTIONS "")
-set(HOLDFAST_LIGHT_OPTIONS $<$<CONFIG:RelWithDebInfo>:-O1>)
+set(HOLDFAST_LIGHT_OPTIONS $<$<CONFIG:RelWithDebInfo>:-Os>)
 set(HOLDFAST_TEST_OPTIONS -O0)
 
 # Sources must still include the headers that they use: the clang builds do not use these.
@@ -93,6 +93,7 @@ function(holdfast_program name)
   # Bind symbols at startup, so that a first call during a failover never reads a symbol table from disk.
   target_link_options(${name}_objects INTERFACE LINKER:-z,now)
   add_executable(${name})
+  target_link_options(${name} PRIVATE ${HOLDFAST_PACKED_RELOCATIONS})
   target_link_libraries(${name} PRIVATE ${name}_objects)
   add_dependencies(programs ${name})
 endfunction()

@@ -19,8 +19,7 @@ def test_lintian_finds_no_error(debs):
 
 
 def test_rpmlint_finds_no_error(rpms):
-    # Whether the filter for the hash section applies depends on the linker.
-    print(output("rpmlint", "--ignore-unused-rpmlintrc", "--rpmlintrc", HERE.parents[1] / "packaging/rpm/rpmlintrc", *rpms))
+    print(output("rpmlint", "--rpmlintrc", HERE.parents[1] / "packaging/rpm/rpmlintrc", *rpms))
 
 
 @pytest.mark.parametrize("index", [0, 1], ids=["cockpit-holdfast", "holdfast"])

@@ -1,5 +1,5 @@
-holdfast_library(holdfast_md_array SOURCES halves.cc running.cc linux_array.cc LINK holdfast_block)
-holdfast_library(holdfast_mirror SOURCES mirror.cc LINK holdfast_md_array holdfast_sdk_cxx)
+holdfast_library(holdfast_md_array LIGHT SOURCES halves.cc running.cc linux_array.cc LINK holdfast_block)
+holdfast_library(holdfast_mirror LIGHT SOURCES mirror.cc LINK holdfast_md_array holdfast_sdk_cxx)
 holdfast_plugin(md-mirror SOURCES md_mirror.cc LINK holdfast_mirror)
 holdfast_test(halves_test DIRECTORIES tests LINK holdfast_md_array)
 holdfast_cleanup(holdfast_md_array)
