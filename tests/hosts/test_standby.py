@@ -197,17 +197,6 @@ def test_a_typo_in_the_configuration_of_every_node(site, kind, path, typo):
 
 
 @long
-def test_a_group_moves_directly_after_a_typo_is_corrected(site):
-    service, owner = Nginx(site).protect(), site.nodes[0]
-    path, move = "/etc/nginx/conf.d/upload.conf", f"holdfast group move --no-hold {service.group} n2"
-    owner.write(path, "client_max_body_size 10m\n", "644")
-    assert not drill(service)["ready"]
-    assert "may not start again" in owner.run(move).stderr
-    owner.sh(f"rm {path}; {move}")
-    assert service.is_served()
-
-
-@long
 def test_only_login_rules_that_stop_postgresql_count_as_an_error(site):
     database, owner = PostgreSQL(site).protect(), site.nodes[0]
     rules = f"{PostgreSQL.config_directory}/pg_hba.conf"

@@ -9,7 +9,6 @@
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
 #include "frontends/cli/objects/absent_names.h"
-#include "model/codes/codes.h"
 #include "model/database/tree.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
@@ -235,17 +234,13 @@ int set(Context& context, C::Verb verb, const ChangeOptions& o, const std::strin
   return run(context, make(verb, o), o, false, fmt::format("set properties of {}", what));
 }
 
-// An edit of the configuration often comes directly before a restart or a move, and holdfastd refuses both by the
+// An edit of the configuration often comes directly before a restart, and holdfastd refuses the restart by the
 // owner's last checks. Only root can reach the owner. If the status fails, the command itself reports the cause.
-void repeat_checks(Context& context, const ChangeOptions& o, bool is_group, bool only_after_finding = false) {
+void repeat_checks(Context& context, const ChangeOptions& o, bool is_group) {
   if (o.force || context.wait_seconds == 0 || !context.environment.is_root()) return;
   auto client = connect(context);
   const auto status = client ? client->overview(service_timeout) : Result<api::Status>(fail(client.error()));
   if (!status) return;
-  const auto is_finding = [&](const api::Warning& one) {
-    return one.code() == core::warning::start_would_fail && one.group() == o.object;
-  };
-  if (only_after_finding && std::ranges::none_of(status->warning_details(), is_finding)) return;
   for (const auto& group : status->groups())
     if (is_group ? group.name() == o.object : is_in(o.object, group.resources()))
       if (const auto checked = current_start_problems(context, *client, group); !checked)
@@ -366,8 +361,6 @@ int group_restart(Context& c, const ChangeOptions& o) {
   return run(c, make(C::GROUP_RESTART, o), o, true, "restarted " + named("group", o), place_of(o.object));
 }
 int group_move(Context& c, const ChangeOptions& o) {
-  repeat_checks(c, o, true,
-                /*only_after_finding=*/true);  // A move off a sick node must not wait for its checks.
   return run(c, make(C::GROUP_MOVE, o), o, true, "moved " + named("group", o), place_of(o.object, " to "));
 }
 
