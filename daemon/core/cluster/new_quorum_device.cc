@@ -134,9 +134,9 @@ Task<Status> NewQuorumDevice::take(ReservationKey own, bool of_any_epoch) {
   if (!ok) co_return ok;
   // The outcome is read back below. The reset aborts writes in flight.
   if (held->is_none())
-    co_await simple(LunOp::Kind::reserve, own);
+    (void)co_await simple(LunOp::Kind::reserve, own);
   else
-    co_await simple(LunOp::Kind::preempt, own, *held);
+    (void)co_await simple(LunOp::Kind::preempt, own, *held);
   ok = co_await simple(LunOp::Kind::lun_reset);
   if (needs_abort(ok) && (!held->is_none() || queue_.swallows_reset))
     ok = co_await simple(LunOp::Kind::preempt, own, own);
