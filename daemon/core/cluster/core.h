@@ -70,7 +70,6 @@ class Core : private QuorumEvents,
   const Membership& membership() const { return membership_; }
   const QuorumManager& quorum() const { return quorum_; }
   const UpdateManager& updates() const { return updates_; }
-  const FailoverManager& failover() const { return failover_; }
   const CoreConfig& config() const { return config_; }
   bool leaving() const {
     return std::holds_alternative<Leaving>(life_) || std::holds_alternative<Over>(life_);

@@ -21,7 +21,6 @@ class LunQueue {
   // `urgent` jobs go before the waiting ones (never before the running one).
   void push(std::function<Task<void>()> job, bool urgent = false);
   bool idle() const { return !running_ && jobs_.empty(); }
-  size_t waiting() const { return jobs_.size(); }
 
   bool awaits(const LunResult& result) const { return awaited_ && awaited_->op.token == result.token; }
   void on_result(LunResult result, Instant now);

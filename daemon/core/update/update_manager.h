@@ -66,7 +66,6 @@ class UpdateManager final : public LogSource {
   bool ready() const { return ready_; }
   // True if this step has handled a bulk transaction, so that optional work should wait.
   bool busy() const { return busy_at_ == now_; }
-  bool idle() const { return pending_.empty() && requests_.empty(); }
   // Pauses new requests on the locker, at most until the next view. Once the pending updates are committed,
   // the snapshot is the newest state.
   void hold(bool yes);
