@@ -11,7 +11,6 @@
 //   T3  The index has each resource that names a group, and nothing else.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -50,10 +49,8 @@ struct ByName {
   using is_transparent = void;  // NOLINT(readability-identifier-naming): the standard library's word
   // The linker may keep a map's code from a target that is optimized for size, so inlining is forced.
   [[gnu::always_inline, gnu::flatten]] bool operator()(std::string_view a, std::string_view b) const {
-    const size_t common = std::min(a.size(), b.size());
-    if (common > 0 && a[0] != b[0]) return std::char_traits<char>::lt(a[0], b[0]);
-    const int order = std::char_traits<char>::compare(a.data(), b.data(), common);
-    return order != 0 ? order < 0 : a.size() < b.size();
+    if (!a.empty() && !b.empty() && a[0] != b[0]) return std::char_traits<char>::lt(a[0], b[0]);
+    return a.compare(b) < 0;
   }
 };
 using NamedValues = std::map<std::string, Value, ByName>;
