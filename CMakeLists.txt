@@ -24,7 +24,9 @@ find_program(CCACHE ccache)
 if(CCACHE)
   # What one checkout has compiled, another finds in the cache. Its price: a debugger may show the sources of the first.
   # The sloppiness is what its manual asks for with precompiled headers.
-  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+  # The compiler's version identifies it. Its file may be a wrapper script, whose date is unrelated to the compiler.
+  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros
+    "CCACHE_COMPILERCHECK=%compiler% -v" ${CCACHE})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
   add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fpch-preprocess>)
 endif()
