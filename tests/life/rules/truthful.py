@@ -130,7 +130,9 @@ def overlaps_in_log(outcome: Outcome) -> set[str]:
             running.discard(instance)
             if event.kind == "stopping" and instance in overtaken:
                 found.add(event.service)
-    return {name for name in found if not any(seen.config.is_parallel(seen.config.group_of(name)) for seen in (outcome.before, outcome.after))}
+    # Only the configuration at the command's exit has a change that the cluster undoes within the step.
+    configs = [seen.config for seen in (outcome.before, outcome.at_exit, outcome.after)]
+    return {name for name in found if not any(config.is_parallel(config.group_of(name)) for config in configs)}
 
 
 def shown_online(status: dict, service: str) -> set[str]:
