@@ -74,6 +74,8 @@ class Failures:
         self.attempted: dict[str, set[str]] = collections.defaultdict(set)
         #: For each group, the time at which the test saw the last such failure.
         self.exhausted_at: dict[str, float] = {}
+        #: For each group, whether FailoverThreshold forbade a failover after the last such failure.
+        self.was_at_threshold: dict[str, bool] = {}
         #: The services and nodes on which a failure may be final, because it does not affect the group.
         self.alone: set[tuple[str, str]] = set()
         self.in_repair: set[str] = set()
@@ -149,6 +151,7 @@ class Failures:
         if action == 0 or self.counts[service] > properties.get("RestartThreshold", 3):
             self.exhausted[group].add(node)
             self.exhausted_at[group] = now.time
+            self.was_at_threshold[group] = self.failovers[group] >= now.config.failover_threshold(group)
             self._failed_on[group] = node
             if action != 2 or service in self.unproven:
                 self.alone.add((service, node))

@@ -90,10 +90,12 @@ class Available(Rule):
         return self.requirements_run(now, group, node) and not self.is_occupied(now, group, node)
 
     def awaits_retry(self, now: Observation, group: str, node: str) -> bool:
-        """Whether an interrupted attempt keeps the group off the node until its timed retry. The machines must confirm the list of the product."""
+        """Whether an interrupted attempt, or the FailoverThreshold at the time of the failure, keeps the group off the node until its timed retry."""
         config, failures = now.config, self.history.failures
         pause = FIRST_RETRY_SECONDS * 2 ** config.stored(f"groups/{group}", "Retries", 0)
-        return config.has_tried(group, node) and node in failures.attempted[group] and now.time < failures.exhausted_at[group] + pause
+        # The machines must confirm the product's list of tried nodes.
+        was_interrupted = config.has_tried(group, node) and node in failures.attempted[group]
+        return (was_interrupted or failures.was_at_threshold[group]) and now.time < failures.exhausted_at[group] + pause
 
     @staticmethod
     def running(now: Observation, group: str) -> set[str]:
