@@ -158,8 +158,10 @@ def is_refusal(command: Command, outcome: Outcome) -> bool:
             rivals = config.enforced_rivals(group) | set(config.related(config.leader(group), "ApartFrom"))
             faults = faults or (bool(rivals) and "cannot start: " in command.error.get("message", ""))
             # `group online` is refused while a required group is offline, but the order of `resource online` stands.
-            faults = faults or (command.verb == "resource online" and any(
-                f"cannot start: the required group '{other}'" in command.error.get("message", "") for other in config.related(group, "Requires")))
+            # Both orders stand while a resource of the required group has failed in place.
+            cause = " has the failed resource" if command.verb == "group online" else ""
+            faults = faults or any(f"cannot start: the required group '{other}'{cause}" in command.error.get("message", "")
+                                   for other in config.related(group, "Requires"))
         # These commands exit with 1 after their start only if a service has failed.
         all_or_nothing = len(outcome.step.commands) == 1 and command.verb in ("group move", "group restart", "resource restart")
         events = [event for event in outcome.events if not all_or_nothing or event.kind in ("failed", "killed")]
