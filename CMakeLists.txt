@@ -22,7 +22,8 @@ endif()
 
 find_program(CCACHE ccache)
 if(CCACHE)
-  # What one checkout has compiled, another finds in the cache. Its price: a debugger may show the sources of the first.
+  # Checkouts share the cache, so a debugger may show the sources of another checkout.
+  # Unity sources contain absolute paths, so a unity build reuses only the objects of a checkout at the same path.
   # The sloppiness is what its manual asks for with precompiled headers.
   # The compiler's version identifies it. Its file may be a wrapper script, whose date is unrelated to the compiler.
   set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros
