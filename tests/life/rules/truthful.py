@@ -99,6 +99,10 @@ class Truthful(Rule):
             predicted = {moves[group]} - {""} if group in moves else old
             if any(warning.startswith(f"group '{group}' would stay offline") for warning in outcome.preview["warnings"]):
                 predicted = set()
+            # For 10 s after a planned move, a group without another node returns to its old owner. The preview does not promise that.
+            old_owner = {name for name, node in config.nodes.items() if node["Id"] == str(before.config.stored(f"groups/{group}", "ReturnTo"))}
+            if outcome.step.event == "cut-power" and not predicted and new == old_owner:
+                continue
             # The load decides between equal nodes, and can change after the preview.
             free_choice = len(set(after.members) - old) > 1 or any(config.related(name, "ApartFrom") for name in config.groups)
             if new != predicted and not (free_choice and new and predicted and old not in (new, predicted)):
