@@ -129,6 +129,7 @@ class Runner:
         while True:
             if now.members and not has_formed:
                 deadline, has_formed = now.time + patient(LIMIT_SECONDS), True
+                outcome.at_exit.config = now.config  # No node showed the configuration at the exit, for example during a regroup.
             outcome.see(now)
             self.history.failures.see(now)
             pending = {rule.name: list(rule.pending(outcome)) for rule in self.rules}

@@ -185,9 +185,7 @@ def program_has_stopped(command: Command, outcome: Outcome) -> Iterator[str]:
 
 @promise("node add", "node replace")
 def node_is_new(command: Command, outcome: Outcome) -> Iterator[str]:
-    # The change starts a regroup, during which the test cannot read the configuration.
-    first = outcome.at_exit if outcome.at_exit.members else outcome.after
-    old, new = (seen.config.nodes.get(command.target, {}).get("Id") for seen in (outcome.before, first))
+    old, new = (seen.config.nodes.get(command.target, {}).get("Id") for seen in (outcome.before, outcome.at_exit))
     if new in (old, None):
         yield f"the id of {command.target} is {new}"
 
