@@ -1,5 +1,6 @@
 #include "core/quorum/round.h"
 #include <array>
+#include <functional>
 #include "base/assert.h"
 
 namespace holdfast::core {
@@ -19,7 +20,8 @@ auto QuorumManager::Round::run() -> Task<Outcome> {
   static constexpr std::array steps{&Round::check_superblock, &Round::take_reservation,
                                     &Round::verify_reservation, &Round::write_view, &Round::confirm};
   for (const auto step : steps) {
-    const Outcome outcome = co_await (this->*step)();
+    // GCC 15 for arm64 crashes on `co_await (this->*step)()`.
+    const Outcome outcome = co_await std::invoke(step, this);
     if (outcome != Outcome::passed) co_return outcome;
   }
   co_return Outcome::passed;
