@@ -266,7 +266,7 @@ build_arm64() {
   tests/packaging/arm64-sysroot.sh "$sysroot" "${libraries[@]}"
   CC="$compiler-gcc" CXX="$compiler-g++" cmake -B build/arm64 -G Ninja --toolchain packaging/cmake/arm64.cmake -DCMAKE_SYSROOT="$sysroot" \
     -DCMAKE_BUILD_TYPE=None -DCMAKE_CXX_FLAGS="$multiarch -Og" -DCMAKE_C_FLAGS="$multiarch" -DCMAKE_INSTALL_PREFIX=/usr \
-    -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
+    -DCMAKE_EXE_LINKER_FLAGS="-L$sysroot/lib/aarch64-linux-gnu" -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
   cmake --build build/arm64 --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" --target "$1"
 }
 
