@@ -85,8 +85,14 @@ std::vector<std::string> restarted_by_move(const Situation& now, const std::stri
 // Each move restarts the wait of a group for its Dependencies.
 std::string dependency_problem(const Situation& now, const GroupFacts& leader) {
   for (const auto& name : restarted_by_move(now, leader.name)) {
-    const std::string awaited =
-        failover::awaited_group(now.tree, failover::read_group(now.tree, name), now.members, {}, now.wall_ms);
+    GroupFacts group = failover::read_group(now.tree, name);
+    // A group that moves needs the instances on its new node, which nodes_with_waits() checks.
+    if (const auto& condition = now.conditions().of(name);
+        condition.serves && condition.runs && now.relations().placed_with(name) == leader.name)
+      std::erase_if(group.dependencies, [&](const std::string& other) {
+        return failover::group_on(now.tree, other, group.owner) != other;
+      });
+    const std::string awaited = failover::awaited_group(now.tree, group, now.members, {}, now.wall_ms);
     if (!awaited.empty() && failover::should_run(now.tree, name))
       return fmt::format("group '{}' {}", name,
                          failover::Hindrance{failover::Hindrance::Kind::dependency, awaited}.wait_text());
