@@ -168,14 +168,14 @@ def one_among(rounds: int) -> None:
 
 
 def idle100(seconds: int) -> None:
-    """Compares the cheapest of three clusters of each build. The chance phase of the heartbeats adds up to 15% to one cluster."""
+    """Compares the means of three clusters of each build, because the CPU use of equal clusters differs by up to 15%."""
     with compared_builds() as builds, contextlib.ExitStack() as stack, ThreadPoolExecutor(3 * len(builds)) as pool:
         clusters = [stack.enter_context(many(100, each)) for each in 3 * builds]
         time.sleep(65)  # in its first minute a program is looked at more often
         costs = list(pool.map(lambda m: idle_cost(m.cluster, m.first, seconds), clusters))
     by_build = [costs[index::len(builds)] for index in range(len(builds))]
     report("idle100-clusters", total_cpu_percent=[[each["total_cpu_percent"] for each in these] for these in by_build])
-    cost, *released = (min(these, key=lambda each: each["total_cpu_percent"]) for these in by_build)
+    cost, *released = ({name: round(sum(each[name] for each in these) / len(these), 2) for name in these[0]} | {"seconds": seconds} for these in by_build)
     report_idle("idle100", cost, 100, *released, ratio_max=2.9, rss_mib_max=42)  # the published results of 0.3.0
 
 
