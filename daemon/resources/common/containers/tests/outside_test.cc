@@ -209,10 +209,13 @@ TEST_F(EngineTest, AClientThatForksIsNotTwo) {
   ASSERT_TRUE(unit.make());
   const pid_t asks = fork();
   if (asks == 0) {
+    raise(SIGSTOP);  // Its children must be in the group too.
     execl(client_.c_str(), "docker", "run", "tiny", "sleep", "60", nullptr);
     _exit(1);
   }
-  ASSERT_TRUE(unit.add(asks));
+  ASSERT_EQ(waitpid(asks, nullptr, WUNTRACED), asks);
+  EXPECT_TRUE(unit.add(asks));
+  kill(asks, SIGCONT);
   // The container comes after whoever asks for it.
   TearDownContainer();
   StartContainer();
