@@ -7,6 +7,7 @@ import pathlib
 import re
 import select
 import signal
+import statistics
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -167,6 +168,11 @@ def one_among(rounds: int) -> None:
                 report(f"among{count}", **spread(name, seconds))
 
 
+def combined_cost(costs: list[dict]) -> dict:
+    """Returns the maximum of each worst value, and the mean of the others."""
+    return {name: round((max if name.startswith("worst_") else statistics.mean)(each[name] for each in costs), 2) for name in costs[0]}
+
+
 def idle100(seconds: int) -> None:
     """Compares the means of three clusters of each build, because the CPU use of equal clusters differs by up to 15%."""
     with compared_builds() as builds, contextlib.ExitStack() as stack, ThreadPoolExecutor(3 * len(builds)) as pool:
@@ -175,7 +181,7 @@ def idle100(seconds: int) -> None:
         costs = list(pool.map(lambda m: idle_cost(m.cluster, m.first, seconds), clusters))
     by_build = [costs[index::len(builds)] for index in range(len(builds))]
     report("idle100-clusters", total_cpu_percent=[[each["total_cpu_percent"] for each in these] for these in by_build])
-    cost, *released = ({name: round(sum(each[name] for each in these) / len(these), 2) for name in these[0]} | {"seconds": seconds} for these in by_build)
+    cost, *released = map(combined_cost, by_build)
     report_idle("idle100", cost, 100, *released, ratio_max=2.9, rss_mib_max=42)  # the published results of 0.3.0
 
 
