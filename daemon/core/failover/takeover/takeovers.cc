@@ -322,12 +322,13 @@ void Takeovers::Loss::judge_destination(const GroupFacts& group, const Admission
 }
 
 // A group that fails after the loss can go to any node. The groups with SameNodeAs must follow, and the groups
-// with ApartFrom must give way.
+// with ApartFrom must give way. It can also take the last node for a classmate that waits for its takeover.
 void Takeovers::Loss::spread_failovers() {
   const auto endanger = [&](const std::string& name, const Risk& risk) {
     fates_[name].restarts = true;
     keep_worst(&fates_[name].takeover.risk, risk);
   };
+  std::map<std::string, Risk> contested_classes;
   for (const Entry& group : all_.groups()) {
     const auto agent =
         all_.has_regroup_margin_ || is_lost(group) ? std::nullopt : regroup_risk(now_, group.name);
@@ -343,7 +344,16 @@ void Takeovers::Loss::spread_failovers() {
       for (const auto& displaced : now_.relations().of(member).displaces)
         for (const auto& name : now_.relations().unit_of(displaced))
           endanger(name, effect("fail over to its node (ApartFrom)"));
+      if (agent && tree_.get("cluster", cluster::ClusterEnforcedAntiAffinity) != 0)
+        for (const auto& name : tree_.get(group_path(member), group::AntiAffinityClassNames))
+          contested_classes.try_emplace(name, *agent);
     }
+  }
+  for (const Entry& group : all_.groups()) {
+    if (contested_classes.empty() || !is_lost(group)) continue;
+    for (const auto& name : tree_.get(group_path(group.name), group::AntiAffinityClassNames))
+      if (const auto rival = contested_classes.find(name); rival != contested_classes.end())
+        for (const auto& member : now_.relations().unit_of(group.name)) endanger(member, rival->second);
   }
 }
 
