@@ -13,6 +13,7 @@
 #include "core/failover/takeover/takeovers.h"
 #include "core/fencing/fencing_status.h"
 #include "model/lun/store.h"
+#include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/properties/timing.h"
 #include "model/quorum/witnesses.h"
@@ -256,6 +257,7 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
 
   out.set_wall_time_ms(cluster.wall_time_ms());
   const Timing timing = timing_from(around.tree);
+  const failover::Relations relations(cluster.database());
   for (const auto& group : cluster.database().children("groups")) {
     const std::string key = group_path(group);
     const Tree& now = cluster.database();
@@ -278,9 +280,16 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
     move->set_to(homeless ? "" : node_name(now, to));
     move->set_reason(now.get(key, group::Reason));
     // The scheduler stores no new reason for a group that it must leave alone.
-    if (const auto outage = std::ranges::find(out.outages(), group, &api::ForecastOutage::group);
-        homeless && outage != out.outages().end() && move->reason() == around.tree.get(key, group::Reason))
+    const auto outage = std::ranges::find(out.outages(), group, &api::ForecastOutage::group);
+    if (homeless && outage != out.outages().end() && move->reason() == around.tree.get(key, group::Reason))
       move->set_reason(outage->cause());
+    // The outage stays in the result, because nobody can count on this return.
+    if (!homeless && outage != out.outages().end() && lost.contains(from) &&
+        to == failover::read_group(around.tree, group).return_to &&
+        failover::read_group(now, relations.placed_with(group)).move_failed_on.contains(from))
+      warnings[group] =
+          fmt::format("group '{}' would return to '{}' only in the first {} s after its move: {}", group,
+                      node_name(now, to), proven_after.ms() / 1000, outage->cause());
     if (const auto time = lost.contains(from) && !homeless
                               ? expected_failover(around.tree, timing, around.tree.resources_of(group))
                               : std::nullopt)

@@ -1,6 +1,7 @@
 """Truthful: exit status 0 means that the effect is there, a refusal changes nothing, and `status` and `whatif` agree with the machines."""
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from configuration import ADDRESS, PROGRAM, describe, differences
@@ -99,9 +100,8 @@ class Truthful(Rule):
             predicted = {moves[group]} - {""} if group in moves else old
             if any(warning.startswith(f"group '{group}' would stay offline") for warning in outcome.preview["warnings"]):
                 predicted = set()
-            # For 10 s after a planned move, a group without another node returns to its old owner. The preview does not promise that.
-            old_owner = {name for name, node in config.nodes.items() if node["Id"] == str(before.config.stored(f"groups/{group}", "ReturnTo"))}
-            if outcome.step.event == "cut-power" and not predicted and new == old_owner:
+            # These 10 s can end between the preview and the power cut.
+            if not new and any(re.match(f"group '{group}' would return to .* only in the first", text) for text in outcome.preview["warnings"]):
                 continue
             # The load decides between equal nodes, and can change after the preview.
             free_choice = len(set(after.members) - old) > 1 or any(config.related(name, "ApartFrom") for name in config.groups)

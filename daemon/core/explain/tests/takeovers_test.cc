@@ -190,6 +190,19 @@ TEST_F(TakeoverTest, APreviewNamesTheMaintenanceThatPreventsAFailover) {
   EXPECT_THAT(forecast(context(), supposed, "root")->moves(0).reason(), HasSubstr("is in maintenance"));
 }
 
+TEST_F(TakeoverTest, APreviewNamesTheReturnToADrainedNode) {
+  add("db", 2);
+  change(Edit().set("nodes/1", node::Paused, uint64_t{1}).set("nodes/1", node::Draining, uint64_t{1}));
+  change(Edit().set("groups/db", group::ReturnTo, 1).set("groups/db", group::ReturnGeneration, 1));
+  api::WhatIf supposed;
+  supposed.add_fail("n2");
+  const api::Forecast preview = *forecast(context(), supposed, "root");
+  ASSERT_EQ(preview.moves_size(), 1);
+  EXPECT_EQ(preview.moves(0).to(), "n1");
+  EXPECT_THAT(preview.warnings(), ElementsAre(HasSubstr("would return to 'n1' only in the first 10 s")));
+  EXPECT_THAT(problem_of("db"), HasSubstr("node 'n1' is paused"));
+}
+
 TEST_F(TakeoverTest, AnOfflineGroupWaitsForNoDependency) {
   add("dns", 1);
   add("app", 1, {{"Dependencies", "dns"}});
