@@ -89,9 +89,8 @@ std::string dependency_problem(const Situation& now, const GroupFacts& leader) {
     // A group that moves needs the instances on its new node, which nodes_with_waits() checks.
     if (const auto& condition = now.conditions().of(name);
         condition.serves && condition.runs && now.relations().placed_with(name) == leader.name)
-      std::erase_if(group.dependencies, [&](const std::string& other) {
-        return failover::group_on(now.tree, other, group.owner) != other;
-      });
+      std::erase_if(group.dependencies,
+                    [&](const std::string& other) { return failover::is_parallel(now.tree, other); });
     const std::string awaited = failover::awaited_group(now.tree, group, now.members, {}, now.wall_ms);
     if (!awaited.empty() && failover::should_run(now.tree, name))
       return fmt::format("group '{}' {}", name,
