@@ -6,3 +6,4 @@ file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/distributions.inc CONTENT "R
 # The upgrade tests replace this object file at link time.
 set_source_files_properties(version.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 holdfast_test(base_test DIRECTORIES tests LINK holdfast_base)
+holdfast_test(clock_step_test DIRECTORIES threads/tests LINK holdfast_base)

@@ -1,12 +1,11 @@
 #include "base/process/process_table.h"
 
 #include <algorithm>
-#include <chrono>
-#include <condition_variable>
 #include <ctime>
 #include <mutex>
 #include <utility>
 
+#include "base/threads/steady_condition.h"
 #include "base/time/clock.h"
 
 namespace holdfast {
@@ -17,7 +16,7 @@ bool is_mark(std::string_view entry) {
   return entry.starts_with("HOLDFAST_") || entry.starts_with("INVOCATION_ID=");
 }
 
-constexpr std::chrono::milliseconds meanwhile_every{2};
+constexpr Duration meanwhile_every = Duration::milliseconds(2);
 
 std::shared_ptr<const SeenProcess::Marks> marks_in(std::string_view environment) {
   auto out = std::make_shared<SeenProcess::Marks>();
@@ -74,7 +73,7 @@ class Looks {
       }
       if (looking_) {
         // Back off, because real-time threads must leave the CPU to the scanning thread.
-        changed_.wait_for(lock, meanwhile_every + std::chrono::nanoseconds((uptime_now() - asked).ns / 4));
+        changed_.wait_for(lock, meanwhile_every + (uptime_now() - asked) / 4);
         lock.unlock();
         meanwhile();
         lock.lock();
@@ -132,7 +131,7 @@ class Looks {
   }
 
   std::mutex mutex_;
-  std::condition_variable changed_;
+  SteadyCondition changed_;
   bool looking_ = false;
   uint64_t begun_ = 0, done_ = 0;
   ProcessTable newest_;

@@ -1,13 +1,12 @@
 #include "base/threads/periodic_task.h"
 
 #include <algorithm>
-#include <chrono>
-#include <condition_variable>
 #include <mutex>
 #include <set>
 
 #include "base/assert.h"
 #include "base/threads/priority.h"
+#include "base/threads/steady_condition.h"
 #include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 
@@ -87,7 +86,7 @@ class PeriodicTask::Schedule {
       earlier_.wait(lock, [this] { return !waiting_.empty(); });
       const Duration left = std::max(waiting_.begin()->first, taken_at_ + head_start) - uptime_now();
       if (left.ns > 0)
-        earlier_.wait_for(lock, std::chrono::nanoseconds(left.ns));
+        earlier_.wait_for(lock, left);
       else
         begin(take_due());
     }
@@ -95,7 +94,7 @@ class PeriodicTask::Schedule {
 
   ThreadPool pool_{"periodic", {.threads = spare_threads, .grows = true}};
   std::mutex mutex_;
-  std::condition_variable earlier_, stepped_;
+  SteadyCondition earlier_, stepped_;
   std::set<std::pair<Instant, PeriodicTask*>> waiting_;
   Instant taken_at_;  // when a task was last taken from `waiting_`
 };

@@ -3,13 +3,13 @@
 #include <pthread.h>
 
 #include <atomic>
-#include <condition_variable>
 #include <mutex>
 #include <optional>
 #include <random>
 #include <thread>
 
 #include "base/bytes.h"
+#include "base/threads/steady_condition.h"
 #include "iscsi/block/nvme_controllers.h"
 #include "iscsi/nvme/decode.h"
 #include "iscsi/nvme/tcp_queue.h"
@@ -162,9 +162,8 @@ class TcpTransport : public Transport {
   // An unanswered keep-alive is also how a silent path is detected while a command waits.
   void send_keep_alives() {
     pthread_setname_np(pthread_self(), "nvme-keep-alive");
-    const auto interval = std::chrono::nanoseconds(keep_alive_interval.ns);
     std::unique_lock lock(admin_mutex_);
-    while (!closing_.wait_for(lock, interval, [this] { return !open_; })) {
+    while (!closing_.wait_for(lock, keep_alive_interval, [this] { return !open_; })) {
       if (run(*admin_, {"Keep Alive", true, opcode::keep_alive}, Deadline(keep_alive_time))) continue;
       open_ = false;
       io_->interrupt();
@@ -178,7 +177,7 @@ class TcpTransport : public Transport {
   std::optional<TcpQueue> admin_, io_;  // created and destroyed while the thread does not run
   std::atomic<bool> open_ = false;
   std::mutex admin_mutex_;  // one command at a time on admin_
-  std::condition_variable closing_;
+  SteadyCondition closing_;
   std::thread keep_alive_thread_;
 };
 

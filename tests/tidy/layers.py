@@ -89,6 +89,8 @@ def line_problem(path: pathlib.Path, line: str, known_fields: set[str], type_nam
         return f"{part} is pure, but this is {line.strip()}"
     if "remove_all(" in line:
         return "remove_all() crosses mount points. Use remove_tree() of base/io/file_io.h"
+    if "std::condition_variable" in line.split("//")[0]:
+        return "Its timeouts can depend on the wall clock. Use base/threads/steady_condition.h"
     if part != "resources" and type_names.search(line.split("//")[0]):
         return "Use a trait of the resource type, or its constant type_name"
     if part != "base" and re.search(r"\b(v?fork|clone|posix_spawnp?|popen|system)\(", line.split("//")[0]):

@@ -2,13 +2,13 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <string>
 
+#include "base/threads/steady_condition.h"
 #include "holdfast/resource.h"
 #include "monitor/cleanup/ledger.h"
 #include "monitor/runtime/threads.h"
@@ -48,7 +48,7 @@ class HostGlue {
   GlueSinks sinks_;
   std::atomic<bool> cancelled_{false};
   mutable std::mutex mutex_;
-  std::condition_variable wake_;
+  SteadyCondition wake_;
   std::optional<std::pair<int, std::string>> completion_;
   std::map<std::string, std::string> published_;
   std::string committed_;

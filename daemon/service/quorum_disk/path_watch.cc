@@ -2,11 +2,10 @@
 
 #include <pthread.h>
 
-#include <chrono>
-#include <condition_variable>
 #include <mutex>
 #include <thread>
 
+#include "base/threads/steady_condition.h"
 #include "base/time/clock.h"
 #include "iscsi/block/disk_name.h"
 #include "iscsi/block/nvme_controllers.h"
@@ -15,7 +14,7 @@
 namespace holdfast {
 namespace {
 
-constexpr auto glance_pace = std::chrono::seconds(1);
+constexpr Duration glance_pace = Duration::seconds(1);
 constexpr int glances_per_look = 10;
 constexpr Duration look_limit = Duration::seconds(1);
 // Nexuses of their own, which disturb none of the service's (ISIDs: docs/internals/protocols/reservations.md,
@@ -79,7 +78,7 @@ void look_at_the_idle(scsi::PathBoard& board) {
 
 struct PathWatch::State {
   std::mutex mutex;
-  std::condition_variable wake;
+  SteadyCondition wake;
   bool ending = false;
 };
 

@@ -4,9 +4,8 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
-#include <chrono>
-#include <condition_variable>
 #include <cstdio>
 #include <deque>
 #include <map>
@@ -16,6 +15,8 @@
 
 #include "base/io/file_io.h"
 #include "base/threads/priority.h"
+#include "base/threads/steady_condition.h"
+#include "base/time/clock.h"
 #include "storage/replica/replica_file.h"
 
 namespace holdfast {
@@ -24,12 +25,12 @@ namespace {
 // A disk that does not keep up costs no more memory than this; then the tree is written as a whole again.
 constexpr size_t queue_bytes_max = 64 << 20;
 constexpr size_t batch_max = 10'000;
-constexpr auto catch_up_after = std::chrono::seconds(10);
+constexpr Duration catch_up_after = Duration::seconds(10);
 // After a write it pauses for so many times as long: many updates in a row share writes, and the disk, which
 // may be the quorum's and the applications' too, is theirs. An update after a quiet moment is written at
 // once.
 constexpr int pause_factor = 9;
-constexpr auto pause_max = std::chrono::milliseconds(200);
+constexpr Duration pause_max = Duration::milliseconds(200);
 
 // The file, opened when it is needed. One that is damaged, wherever that shows, is set aside, and the next
 // use makes a new one.
@@ -125,12 +126,12 @@ struct Replica::State {
   std::string path;
   std::function<void(const std::string&)> trouble;
   std::mutex mutex;
-  std::condition_variable changed;
+  SteadyCondition changed;
   std::deque<Work> queue;
   size_t queued_bytes = 0;
   Sequence newest;      // of the last write that was requested
   bool behind = false;  // something was not written: only a whole tree helps
-  std::chrono::steady_clock::time_point catch_up_at, pause_until;
+  Instant catch_up_at, pause_until;
   bool stopping = false;
   std::string last_trouble;
 
@@ -147,7 +148,7 @@ struct Replica::State {
   // At most batch_max works; empty: the end.
   std::deque<Work> take() {
     std::unique_lock lock(mutex);
-    changed.wait_until(lock, pause_until, [&] { return stopping; });
+    changed.wait_for(lock, pause_until - uptime_now(), [&] { return stopping; });
     changed.wait(lock, [&] { return stopping || !queue.empty(); });
     std::deque<Work> batch;
     while (!queue.empty() && batch.size() < batch_max) {
@@ -161,10 +162,10 @@ struct Replica::State {
   void work() {
     Copy copy(path);
     for (auto batch = take(); !batch.empty(); batch = take()) {
-      const auto begun = std::chrono::steady_clock::now();
+      const auto begun = uptime_now();
       note(copy.use([&](ReplicaFile& file) { return write_together(file, batch); }));
-      const auto ended = std::chrono::steady_clock::now();
-      pause_until = ended + std::min<std::chrono::nanoseconds>((ended - begun) * pause_factor, pause_max);
+      const auto ended = uptime_now();
+      pause_until = ended + std::min((ended - begun) * pause_factor, pause_max);
       for (const auto& work : batch)
         if (const Status read = work.read ? work.read(copy) : Status(); !read) note(read);
     }
@@ -182,7 +183,7 @@ struct Replica::State {
     std::erase_if(queue, [](const Work& w) { return !w.read; });
     queued_bytes = 0;
     behind = true;
-    catch_up_at = std::chrono::steady_clock::now() + catch_up_after;
+    catch_up_at = uptime_now() + catch_up_after;
   }
 };
 
@@ -232,7 +233,7 @@ void Replica::write_all(const core::Tree& tree, Sequence sequence, uint64_t epoc
 
 bool Replica::wants_all() const {
   std::lock_guard lock(state_->mutex);
-  return state_->behind && std::chrono::steady_clock::now() >= state_->catch_up_at;
+  return state_->behind && uptime_now() >= state_->catch_up_at;
 }
 
 void Replica::read_history(api::HistoryRequest request, std::function<void(Result<api::History>)> done) {

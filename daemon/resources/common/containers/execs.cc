@@ -13,8 +13,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <chrono>
-#include <condition_variable>
 #include <cstring>
 #include <map>
 #include <mutex>
@@ -24,6 +22,7 @@
 #include <utility>
 
 #include "base/io/local_socket.h"
+#include "base/threads/steady_condition.h"
 #include "base/time/clock.h"
 #include "resources/common/containers/control_group.h"
 #include "resources/common/containers/new_processes.h"
@@ -143,7 +142,7 @@ class ExecWatch::Listener {
   // Returns false when the thread must exit.
   bool rest() {
     std::unique_lock lock(mutex_);
-    if (!stopping_) changed_.wait_for(lock, std::chrono::nanoseconds(pause().ns));
+    if (!stopping_) changed_.wait_for(lock, pause());
     return !stopping_;
   }
   Duration pause() const { return uptime_now() < young_until_ ? look_often : look_seldom; }
@@ -166,7 +165,7 @@ class ExecWatch::Listener {
   std::map<std::string, std::set<const ExecWatch*>, std::less<>> watches_;  // by group
   Instant young_until_;
   bool stopping_ = false;
-  std::condition_variable changed_;
+  SteadyCondition changed_;
 
   const Descriptor connector_{socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_CONNECTOR)};
   const Descriptor stop_{eventfd(0, EFD_CLOEXEC)};

@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <condition_variable>
 #include <mutex>
 #include <set>
 #include <span>
 
 #include "base/threads/priority.h"
+#include "base/threads/steady_condition.h"
 #include "base/threads/thread_pool.h"
 
 namespace holdfast::program {
@@ -68,7 +68,7 @@ class ReadWatch::Reader {
   }
 
   std::mutex mutex_;
-  std::condition_variable done_;
+  SteadyCondition done_;
   int events_ = -1;
   bool runs_ = false;
   std::set<ReadWatch*> all_;

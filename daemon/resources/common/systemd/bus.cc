@@ -276,7 +276,7 @@ Status Bus::await(const std::vector<std::shared_ptr<Request>>& requests, Duratio
   while (true) {
     Instant now = uptime_now();
     Duration slice = std::min(until - now, keep_waiting ? Duration::milliseconds(50) : until - now);
-    if (changed_.wait_for(lock, std::chrono::nanoseconds(slice.ns), answered)) {
+    if (changed_.wait_for(lock, slice, answered)) {
       for (const auto& request : requests) RETURN_IF_ERROR(*request->result);
       return {};
     }
@@ -361,8 +361,7 @@ Result<std::shared_ptr<Job>> Bus::begin_job(const char* method, const std::strin
 
 std::optional<std::string> Bus::await(const std::shared_ptr<Job>& job, Duration limit) {
   std::unique_lock lock(mutex_);
-  if (!changed_.wait_for(lock, std::chrono::nanoseconds(limit.ns), [&] { return !job->result.empty(); }))
-    return std::nullopt;
+  if (!changed_.wait_for(lock, limit, [&] { return !job->result.empty(); })) return std::nullopt;
   return job->result;
 }
 

@@ -9,7 +9,6 @@
 
 #include <systemd/sd-bus.h>
 
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <list>
@@ -21,6 +20,7 @@
 #include <vector>
 
 #include "base/error.h"
+#include "base/threads/steady_condition.h"
 #include "base/time/time.h"
 
 namespace holdfast::units {
@@ -112,7 +112,7 @@ class Bus {
   Instant since_;          // when the connection was begun, or the last one ended
   int wake_fd_;
   std::mutex mutex_;  // guards what follows
-  std::condition_variable changed_;
+  SteadyCondition changed_;
   std::list<std::shared_ptr<Request>> requests_;
   std::map<std::string, std::weak_ptr<Job>> jobs_;  // by object
   std::vector<std::weak_ptr<Watch>> watches_;
