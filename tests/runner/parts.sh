@@ -91,18 +91,21 @@ part_unit() {
 
 part_simulation() {
   build release holdfast-sim
-  build/release/bin/holdfast-sim --expected tests/expected_failures
-  build/release/bin/holdfast-sim --seed 9000 --count 40 --mixed --expected tests/expected_failures
-  build/release/bin/holdfast-sim --seed 1000 --count 300
-  build/release/bin/holdfast-sim --seed 2000 --count 200 --administrator
-  build/release/bin/holdfast-sim --seed 3000 --count 200 --policy
-  build/release/bin/holdfast-sim --seed 4000 --count 200 --daily
-  build/release/bin/holdfast-sim --seed 5000 --count 100 --network
-  build/release/bin/holdfast-sim --seed 6000 --count 50 --relations
-  build/release/bin/holdfast-sim --seed 7000 --count 50 --fencing
-  build/release/bin/holdfast-sim --seed 7500 --count 300 --mirror
-  build/release/bin/holdfast-sim --seed 8000 --count 100 --nvme
-  build/release/bin/holdfast-sim --seed 8500 --count 300 --witnesses
+  # The longest runs come first, so that the cores finish together.
+  xargs -L1 -P "$(nproc)" build/release/bin/holdfast-sim <<END
+--seed 8500 --count 300 --witnesses
+--seed 1000 --count 300
+--seed 2000 --count 200 --administrator
+--seed 9000 --count 40 --mixed --expected tests/expected_failures
+--seed 7500 --count 300 --mirror
+--seed 5000 --count 100 --network
+--seed 8000 --count 100 --nvme
+--seed 3000 --count 200 --policy
+--seed 6000 --count 50 --relations
+--seed 4000 --count 200 --daily
+--seed 7000 --count 50 --fencing
+--expected tests/expected_failures
+END
 }
 
 # run_cluster_tests MARKERS [FILE...]
