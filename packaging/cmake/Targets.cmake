@@ -54,7 +54,8 @@ endfunction()
 # Programs that are never installed use the fastest linker.
 find_program(MOLD mold)
 if(MOLD AND NOT HOLDFAST_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
-  set(HOLDFAST_QUICK_LINK -fuse-ld=mold)
+  # The mold of Debian 13 cannot read the linker script with which GCC 16 adds libatomic.
+  set(HOLDFAST_QUICK_LINK -fuse-ld=mold $<$<LINK_LANG_AND_ID:CXX,GNU>:-fno-link-libatomic> $<$<LINK_LANG_AND_ID:C,GNU>:-fno-link-libatomic>)
 endif()
 
 add_custom_target(programs)    # everything that is installed
