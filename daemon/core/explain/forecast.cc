@@ -283,7 +283,7 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
     const auto outage = std::ranges::find(out.outages(), group, &api::ForecastOutage::group);
     if (homeless && outage != out.outages().end() && move->reason() == around.tree.get(key, group::Reason))
       move->set_reason(outage->cause());
-    // The outage stays in the result, because nobody can count on this return.
+    // The outage stays in the result, because the time for this return soon ends.
     if (!homeless && outage != out.outages().end() && lost.contains(from) &&
         to == failover::read_group(around.tree, group).return_to &&
         failover::read_group(now, relations.placed_with(group)).move_failed_on.contains(from))
