@@ -147,7 +147,7 @@ std::vector<std::string> decode_identities(const std::vector<uint8_t>& page) {
 
 std::string decode_serial(const std::vector<uint8_t>& page) {
   if (page.size() < 4 || page[1] != 0x80) return "";
-  return printable(&page[4], std::min<size_t>(page.size() - 4, get_be(&page[2], 2)));
+  return printable(page.data() + 4, std::min<size_t>(page.size() - 4, get_be(&page[2], 2)));
 }
 
 }  // namespace holdfast::scsi
