@@ -78,6 +78,7 @@ def test_capture(work, faults):
         assert succeed(OPERATION, "capture", work) == archive
 
 
+@pytest.mark.long
 def test_restore(work, faults, tmp_path):
     (tmp_path / "archive").write_bytes(make_version(work))
     new = snapshot(work / "live")
