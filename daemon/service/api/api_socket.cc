@@ -80,6 +80,8 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
     std::deque<std::string> queue;
     size_t queued = 0;
     uint64_t dropped = 0;
+    std::string
+        last_dropped;  // It follows the queue, so that the client learns of the loss without a new event.
     bool writing = false, elsewhere = false;
     // Who may only read has one question at a time: the next one is taken when this is answered.
     uint64_t question = 0;
@@ -135,6 +137,7 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
     auto it = clients_.find(id);
     if (it == clients_.end()) return;
     Client& c = *it->second;
+    if (is_event) c.last_dropped.clear();
     if (is_event && c.dropped > 0) {  // messages that follow one another are merged
       api::Response marked;
       marked.mutable_event()->set_dropped(c.dropped);
@@ -146,6 +149,7 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
     const bool user_full = of_user > 0 && of_user + response.size() > reader_queue_bytes_max;
     if (is_event && (full || user_full)) {
       ++c.dropped;
+      if (!user_full) c.last_dropped = make_frame(response);
       return;
     }
     if (full) return close(id);
@@ -237,7 +241,8 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
 
   size_t queued_for(uid_t uid) const {
     size_t bytes = 0;
-    for (const auto& [id, client] : clients_) bytes += client->uid == uid ? client->queued : 0;
+    for (const auto& [id, client] : clients_)
+      if (client->uid == uid) bytes += client->queued + client->last_dropped.size();
     return bytes;
   }
 
@@ -343,6 +348,10 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
       client->queued -= client->queue.front().size();
       client->queue.pop_front();
       client->writing = false;
+      if (client->queue.empty() && !client->last_dropped.empty()) {
+        client->queued += client->queue.emplace_back(std::exchange(client->last_dropped, {})).size();
+        client->dropped = 0;
+      }
       if (!client->queue.empty()) return self->write(id, client);
       if (!client->refused.empty()) self->close(id);
     });

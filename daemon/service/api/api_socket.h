@@ -31,8 +31,8 @@ class ApiSocket {
   Status start();
   // A client that came another way, served like a local one. It is an administrator; `user`: "root@n2".
   void serve(std::shared_ptr<ApiStream> stream, const std::string& user);
-  // Answers are queued up to 4 MiB a client. Beyond that events are dropped and the next one that fits says
-  // how many; a client that does not even take its answers is closed. Limits of those who may only read, and
+  // Answers are queued up to 4 MiB a client. Beyond that, events are dropped except the newest, which says
+  // how many. A client that does not even take its answers is closed. Limits of those who may only read, and
   // of members of holdfast-admin until their names are known: docs/reference/api.md.
   void send(uint64_t client, const api::Response& response);
   // The same, of a thread that has written it out already.

@@ -237,6 +237,30 @@ TEST_F(ApiSocketTest, ASlowReaderOfEventsLearnsWhatItMissed) {
   EXPECT_TRUE(run_until([&] { return quick.next(got); })) << "others are not affected";
 }
 
+TEST_F(ApiSocketTest, ASlowReaderLearnsOfItsLossWithoutALaterEvent) {
+  RawClient slow(path_);
+  slow.write(framed(status_request(1).SerializeAsString()));
+  ASSERT_TRUE(run_until([&] { return requests_.size() == 1; }));
+  api::Response event, got;
+  event.mutable_event()->set_cause(std::string(64 << 10, 'x'));
+  const auto send = [&](uint64_t number) {
+    event.mutable_event()->set_number(number);
+    server_->send(requests_[0].client, event);
+  };
+  const uint64_t sent = 200;  // 13 MiB
+  for (uint64_t number = 1; number <= sent; ++number) send(number);
+  uint64_t received = 0;
+  for (; got.event().number() != sent; ++received)
+    ASSERT_TRUE(run_until([&] { return slow.next(got); })) << received << " came";
+  EXPECT_GT(got.event().dropped(), 0u);
+  EXPECT_EQ(received + got.event().dropped(), sent);
+
+  send(sent + 1);
+  ASSERT_TRUE(run_until([&] { return slow.next(got); }));
+  EXPECT_EQ(got.event().number(), sent + 1);
+  EXPECT_EQ(got.event().dropped(), 0u);
+}
+
 TEST_F(ApiSocketTest, AClientThatDoesNotTakeItsAnswersIsClosed) {
   RawClient slow(path_);
   slow.write(framed(status_request(1).SerializeAsString()));
