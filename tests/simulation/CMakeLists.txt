@@ -42,6 +42,8 @@ endif()
 set_tests_properties(simulation_histories simulation_network simulation_relations simulation_relations_cancelled_move simulation_fencing simulation_mirror simulation_nvme simulation_witnesses simulation_witnesses_unknown_level simulation_deterministic simulation_conforms PROPERTIES LABELS "unit;slow" TIMEOUT 900)
 if(HOLDFAST_SANITIZE)  # the same factor as in holdfast_test()
   get_property(tests DIRECTORY PROPERTY TESTS)
+  # In a long history, the sanitizer spends 90% of the time in search of a free frame for this check.
+  set_tests_properties(${tests} PROPERTIES ENVIRONMENT ASAN_OPTIONS=detect_stack_use_after_return=0)
   list(REMOVE_ITEM tests simulation_world_test)
   foreach(test ${tests})
     get_test_property(${test} TIMEOUT seconds)
