@@ -8,6 +8,9 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 #   LIGHT  -Os: the CLI, the plug-ins, and other code that is rarely run or mostly waits for the kernel
 #   TEST   -O0: test code
 set(HOLDFAST_FULL_OPTIONS "")
+if(HOLDFAST_SANITIZE STREQUAL address)  # Without optimization, the simulation exceeds its time limits. Optimization turns the assertions off.
+  set(HOLDFAST_FULL_OPTIONS -O1 -D_GLIBCXX_ASSERTIONS)
+endif()
 set(HOLDFAST_LIGHT_OPTIONS $<$<CONFIG:RelWithDebInfo>:-Os>)
 set(HOLDFAST_TEST_OPTIONS -O0)
 
