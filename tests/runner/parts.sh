@@ -288,7 +288,7 @@ part_arm64_scenarios() {
 part_lab_arm64() {
   build_arm64 programs
   install_packages "${PACKAGES_LAB[@]}" qemu-system-arm libc6-dev-arm64-cross python3-pytest systemd sparse pahole
-  HOLDFAST_BUILD="$PWD/build/arm64" HOLDFAST_LAB_PLATFORM=arm64 run_pytest tests/lab tests/lab/test_{kernel,gates,failover}.py -v \
+  HOLDFAST_BUILD="$PWD/build/arm64" HOLDFAST_LAB_PLATFORM=arm64 HOLDFAST_LAB_CLOCK_DIVISOR=3 run_pytest tests/lab tests/lab/test_{kernel,gates,failover}.py -v \
     -k "writes_pass or closed_is_for_good or is_taken_from or holds_its_files or power_cut" "$@"
 }
 
