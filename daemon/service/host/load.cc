@@ -41,7 +41,7 @@ core::Load LoadSampler::sample() {
   if (FILE* f = fopen("/proc/meminfo", "re")) {
     uint64_t total = 0, available = 0;
     char line[256];
-    while (fgets(line, sizeof line, f)) {
+    while ((total == 0 || available == 0) && fgets(line, sizeof line, f)) {
       sscanf(line, "MemTotal: %" SCNu64, &total);
       sscanf(line, "MemAvailable: %" SCNu64, &available);
     }

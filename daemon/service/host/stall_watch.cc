@@ -6,9 +6,8 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cinttypes>
-#include <cstdio>
 #include <ctime>
+#include <string_view>
 
 #include "base/strings.h"
 #include "base/time/clock.h"
@@ -45,9 +44,10 @@ StallWatch::~StallWatch() {
 // "RUN WAITED SLICES", in nanoseconds.
 Duration StallWatch::waited_for_processor() const {
   char text[128] = "";
-  int64_t ns = 0;
-  if (pread(statistics_, text, sizeof text - 1, 0) <= 0 || sscanf(text, "%*d %" SCNd64, &ns) != 1) return {};
-  return Duration{ns};
+  if (pread(statistics_, text, sizeof text - 1, 0) <= 0) return {};
+  std::string_view fields = text;
+  fields.remove_prefix(fields.find(' ') + 1);
+  return Duration{to_number<int64_t>(fields.substr(0, fields.find(' '))).value_or(0)};
 }
 
 void StallWatch::begin(Instant now) {
