@@ -103,6 +103,7 @@ Effects effects_of(const ComparedDatabase& before, const ComparedDatabase& after
       add(&effects, effect::stops, name,
           fmt::format("resource '{}' {} until a new dependency is online", name, waiting.at(name)));
   }
+  std::map<std::string, bool> is_running;  // by group, because each answer reads all of its resources
   for (const auto& [name, cause] : new_causes) {
     const auto old = old_causes.find(name);
     if ((old != old_causes.end() && old->second.empty()) || failover::belongs_to_instance(after.tree, name))
@@ -111,9 +112,10 @@ Effects effects_of(const ComparedDatabase& before, const ComparedDatabase& after
     const bool awaits_only_files =
         old == old_causes.end() && objects::wished_online(after.tree, name) &&
         after.tree.get(resource_path(name), resource::StartHolds) == std::vector<std::string>{hold::files};
-    const bool is_misplaced =
-        !objects::possible_owners(after.tree, std::vector{name}).contains(group.owner) &&
-        failover::is_running(after.tree, group.name, members.value_or(NodeSet()));
+    if (!is_running.contains(group.name))
+      is_running[group.name] = failover::is_running(after.tree, group.name, members.value_or(NodeSet()));
+    const bool is_misplaced = is_running.at(group.name) &&
+                              !objects::possible_owners(after.tree, std::vector{name}).contains(group.owner);
     if ((cause.empty() || awaits_only_files) && !group.failed && !is_misplaced)
       add(&effects, effect::starts, name, fmt::format("resource '{}' starts", name));
   }
