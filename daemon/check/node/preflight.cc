@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <future>
+#include <optional>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -16,6 +18,7 @@
 #include "journal/journal.h"
 #include "model/database/paths.h"
 #include "model/properties/fields.h"
+#include "model/relations/parallel.h"
 #include "model/state/nodes.h"
 
 namespace holdfast {
@@ -117,12 +120,27 @@ void NodePreflight::ask_plugins(std::shared_ptr<const core::Tree> tree, const st
   });
 }
 
+bool NodePreflight::has_recorded(GroupResult result) const {
+  const auto of_group = std::views::filter([&](const core::ReadinessProblem& problem) {
+    return problem.resource.empty() || result.resources.contains(problem.resource);
+  });
+  const auto notes = take_notes(&result.found);
+  return trouble_.empty() && std::ranges::equal(found_ | of_group, result.found) &&
+         std::ranges::equal(notes_ | of_group, notes);
+}
+
 void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted,
                          const Done& done) {
   auto seen = std::make_shared<api::NodePreflight>();
+  auto of_plugins = std::make_shared<std::optional<GroupResult>>();
   const auto beside = [config = config_, group = wanted.group(), closely = wanted.closely(),
-                       measures = wanted.measure_targets(), seen,
+                       measures = wanted.measure_targets(), seen, of_plugins,
                        until = uptime_now() + both_limit](const core::Tree& all, ReadinessProblems* out) {
+    // The periodic check records the instances of a parallel group, which have other names.
+    if (!group.empty() && !core::failover::is_parallel(all, group)) {
+      const auto resources = all.resources_of(group);
+      *of_plugins = GroupResult{{resources.begin(), resources.end()}, *out};
+    }
     for (auto& missing : out_of_reach(all, group)) out->push_back(std::move(missing));
     for (auto& used : addresses_in_use(all, group)) out->push_back(std::move(used));
     if (!group.empty()) add_config_checksums(all, group, seen.get());
@@ -144,33 +162,34 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
     if (measures)
       for (auto& warning : warnings.get()) seen->add_target_warnings(std::move(warning));
   };
-  ask_plugins(std::move(tree), wanted.group(), beside,
-              [this, done, seen, whole = wanted.group().empty()](Result<ReadinessProblems> found) {
-                // The status must show the same. A drill asks for one group after another, and needs only one
-                // full check.
-                next_ = whole ? Instant{} : std::min(next_, uptime_now() + drill_pause);
-                if (!found) return done(fail(found.error()));
-                if (whole)
-                  std::erase_if(found_, [&](const auto& problem) { return !is_in(problem, *found); });
-                for (const auto& test : seen->fence_devices())
-                  if (test.contradicts_record() && !is_in(test.node(), devices_to_test_))
-                    devices_to_test_.push_back(test.node());
-                for (const auto& [resource, why] : take_notes(&*found)) {
-                  auto* note = seen->add_notes();
-                  note->set_resource(resource);
-                  note->set_why(why);
-                }
-                for (const auto& [topic, why] : noticed_) found->push_back({"", why});
-                seen->set_node(config_.node_name);
-                seen->set_wall_time_ms(wall_clock_ms());
-                seen->set_clock_unsynchronized(!wall_clock_is_synchronized());
-                for (const auto& [resource, why] : *found) {
-                  auto* readiness_problem = seen->add_readiness_problems();
-                  readiness_problem->set_resource(resource);
-                  readiness_problem->set_why(why);
-                }
-                done(std::move(*seen));
-              });
+  ask_plugins(
+      std::move(tree), wanted.group(), beside,
+      [this, done, seen, of_plugins, whole = wanted.group().empty()](Result<ReadinessProblems> found) {
+        // The status must show the same. A drill asks for one group after another, so a full check for
+        // each would make its cost quadratic.
+        if (!*of_plugins || !has_recorded(**of_plugins))
+          next_ = whole ? Instant{} : std::min(next_, uptime_now() + drill_pause);
+        if (!found) return done(fail(found.error()));
+        if (whole) std::erase_if(found_, [&](const auto& problem) { return !is_in(problem, *found); });
+        for (const auto& test : seen->fence_devices())
+          if (test.contradicts_record() && !is_in(test.node(), devices_to_test_))
+            devices_to_test_.push_back(test.node());
+        for (const auto& [resource, why] : take_notes(&*found)) {
+          auto* note = seen->add_notes();
+          note->set_resource(resource);
+          note->set_why(why);
+        }
+        for (const auto& [topic, why] : noticed_) found->push_back({"", why});
+        seen->set_node(config_.node_name);
+        seen->set_wall_time_ms(wall_clock_ms());
+        seen->set_clock_unsynchronized(!wall_clock_is_synchronized());
+        for (const auto& [resource, why] : *found) {
+          auto* readiness_problem = seen->add_readiness_problems();
+          readiness_problem->set_resource(resource);
+          readiness_problem->set_why(why);
+        }
+        done(std::move(*seen));
+      });
 }
 
 std::vector<core::GroupVersion> NodePreflight::checked_among(std::vector<core::GroupVersion> versions) {

@@ -51,6 +51,13 @@ class NodePreflight {
   std::vector<std::string> take_devices_to_test() { return std::exchange(devices_to_test_, {}); }
 
  private:
+  // The answer of the plug-ins for one group, including the notes.
+  struct GroupResult {
+    std::set<std::string> resources;
+    ReadinessProblems found;
+  };
+  // True if the last periodic check has the same result for the group.
+  bool has_recorded(GroupResult result) const;
   // `beside`: looks at more, on the same thread.
   using Look = std::function<void(const core::Tree&, ReadinessProblems*)>;
   void ask_plugins(std::shared_ptr<const core::Tree> tree, const std::string& group, const Look& beside,
