@@ -109,6 +109,8 @@ class Available(Rule):
             nodes = [node] if config.is_parallel(required) else now.members
             if not services or not all(map(config.is_wanted, config.members(required))) or not any(now.runs_on(services, name) for name in nodes):
                 return False
+            if config.has_name_without_address(required):
+                return False
         return True
 
     @staticmethod
