@@ -47,3 +47,14 @@ def test_updates_can_be_repeated_held_and_failed(kind):
             updates.release(node, package, phase)
         node.sh(UPGRADE)
         await_update(3)
+
+
+def test_a_version_check_is_not_a_running_service():
+    with Site(nodes=1, cluster=False) as site:
+        (node,), service, updates = site.nodes, PostgreSQL(site), Updates(site)
+        service.install()
+        node.sh(f"systemctl stop {service.unit}")
+        # The program waits for room in the pipe.
+        node.sh(f"systemd-run sh -c '(head -c 65536 /dev/zero; exec {service.program} --version) | sleep 300'")
+        wait_for("the check runs", lambda: node.run("pgrep -x postgres").returncode == 0)
+        assert not updates.running(node, service)

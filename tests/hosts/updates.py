@@ -76,7 +76,9 @@ class Updates:
 
     def running(self, node: Host, service: Service) -> set[int]:
         """Returns the update numbers of the service's processes on the node. Debian's own program has the number 0."""
+        # The readiness check of a standby runs the program with --version. A process that is starting has no arguments yet.
         ends = node.sh(f"for pid in $(pgrep -x {Path(service.program).name}); do\n"
+                       "  case $(tr '\\0' ' ' </proc/$pid/cmdline) in '' | *' --version ') continue ;; esac\n"
                        f"  if end=$(tail -c 32 /proc/$pid/exe | tr -cd '[:print:]'); [ -e /proc/$pid/exe ]; then echo \"=$end\"; fi\n"
                        "done")
         return {int(end.partition(MARKER[1:])[2] or 0) for end in ends.splitlines()}
