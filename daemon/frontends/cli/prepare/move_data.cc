@@ -24,6 +24,7 @@
 #include "model/properties/fields.h"
 #include "netaddr/address.h"
 #include "ops/nodes/preflight.h"
+#include "ops/nodes/recheck.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
@@ -218,6 +219,13 @@ class DataMove {
   // Without a new check, the status would show the problems of the old configuration for another 20 s.
   // Returns when the status has the results, so that it tells the user whether the service is protected.
   Status await_readiness() {
+    // The owner must first publish the needs of the service, because they invalidate earlier checks.
+    HOLDFAST_TRY(const auto started, client_.overview(service_timeout));
+    if (const auto* group = client::find_named(started.groups(), service_.group)) {
+      const ops::Recheck recheck(context_, *group);
+      if (!recheck.problem().empty()) warn(recheck.problem());
+      RETURN_IF_ERROR(recheck.await(client_, service_.resource));
+    }
     const auto concerns_service = [&](const auto& problem) {
       return core::resource_of(problem) == service_.resource;
     };
