@@ -43,6 +43,9 @@ class Service:
     def group_status(self) -> dict[str, Any]:
         return next(group for group in self.site.status()["groups"] if group["name"] == self.group)
 
+    def resource_status(self) -> dict[str, Any]:
+        return next(resource for resource in self.site.status()["resources"] if resource["name"] == self.resource)
+
     def health(self) -> dict[str, Any]:
         """Returns the group's line of the status, with its state, cause and next step."""
         return next(service for service in self.site.status()["health"]["services"] if service["name"] == self.group)

@@ -257,5 +257,4 @@ def test_the_service_is_protected_when_the_command_returns(site):
     first.sh("sed -i '2a [ $1 = version ] || sleep 5' /usr/libexec/holdfast/needs/postgresql@")
     shown = first.sh(f"{prepare(database)} && holdfast status")
     assert f"{database.group} is protected." in shown and "has never run" not in shown
-    resource = next(resource for resource in site.status()["resources"] if resource["name"] == database.resource)
-    assert any(item.startswith("Needs=") for item in resource["published"])
+    assert any(item.startswith("Needs=") for item in database.resource_status()["published"])

@@ -16,10 +16,6 @@ def package_of(service):
     return SERVICE_PACKAGES[service.kind][0]
 
 
-def resource_of(service):
-    return next(resource for resource in service.site.status()["resources"] if resource["name"] == service.resource)
-
-
 def problems(site, code):
     return [problem for problem in site.status()["health"]["problems"] if problem["code"] == code]
 
@@ -27,14 +23,14 @@ def problems(site, code):
 def await_update(updates, service, node, number):
     """Waits until only `node` runs the service, from the new program, and the cluster has nothing left to do."""
     def is_done():
-        published = resource_of(service)["published"]
+        published = service.resource_status()["published"]
         return (updates.running(node, service) == {number} and service.health()["state"] == "protected" and service.is_served()
                 and not any(item.startswith("Update=") for item in published) and any(item.startswith("Needs=") for item in published))
 
     wait_for(f"{node.name} runs update {number}", is_done, 120, 0.5)
     assert service.owner() is node
     assert [other.name for other in service.site.running_nodes() if updates.running(other, service)] == [node.name]
-    assert resource_of(service)["restarts"] == 0
+    assert service.resource_status()["restarts"] == 0
 
 
 def begin_update(updates, service, node, phase):
@@ -150,15 +146,15 @@ def test_a_takeover_and_a_crash_do_not_wait_for_an_update(site, kind):
     apt = begin_update(updates, database, standby, "unpack")
     owner.power_cut()
     database.await_served(60)
-    wait_for("the start is complete", lambda: resource_of(database)["state_text"] == "Online", 30, 0.3)
+    wait_for("the start is complete", lambda: database.resource_status()["state_text"] == "Online", 30, 0.3)
     standby.sh(f"systemctl kill --signal=KILL --kill-whom=main {database.unit}")
-    wait_for("the crash is counted", lambda: resource_of(database)["restarts"] == 1, 30, 0.3)
+    wait_for("the crash is counted", lambda: database.resource_status()["restarts"] == 1, 30, 0.3)
     database.await_served(60)
     updates.release(standby, package_of(database), "unpack")
     finish(apt)
     wait_for("the new program serves", lambda: updates.running(standby, database) == {number} and database.is_served(), 90, 0.5)
     database.query("CALL add_row(1)")
-    assert resource_of(database)["restarts"] == 1
+    assert database.resource_status()["restarts"] == 1
 
 
 @long
@@ -194,7 +190,7 @@ def test_the_procedure_with_maintenance(site, kind):
 def test_a_stop_without_an_update_is_a_failure(site):
     database, owner = PostgreSQL(site).protect(), site.nodes[0]
     owner.run(f"systemctl stop {database.unit}")
-    wait_for("the failure is counted", lambda: resource_of(database)["restarts"] == 1, 30, 0.3)
+    wait_for("the failure is counted", lambda: database.resource_status()["restarts"] == 1, 30, 0.3)
     database.await_protected()
     owner.sh(f"holdfast cluster maintenance group:db; systemctl stop {database.unit}")
     wait_for("the status has the next step", lambda: "maintenance --off group:db" in str(problems(site, "resource-failed")), 30, 0.3)
