@@ -105,6 +105,24 @@ def test_the_certificate_of_nginx(site):
 
 
 @long
+def test_a_new_service_is_not_protected_before_its_needs_are_known(site):
+    web, owner = Nginx(site), site.nodes[0]
+    web.install()
+    site.each("systemctl disable --now nginx; echo 'ssl_certificate /etc/ssl/shop.pem; ssl_certificate_key /etc/ssl/shop.key;' >/etc/nginx/conf.d/shop.conf")
+    owner.sh("cd /etc/ssl; cp certs/ssl-cert-snakeoil.pem shop.pem; cp private/ssl-cert-snakeoil.key shop.key\n"
+             "sed -i '2a sleep 8' /usr/libexec/holdfast/needs/nginx\n"
+             f"holdfast group create web --template address Address={web.address} Unit=nginx --yes; holdfast group online web --node n1")
+
+    def names_the_certificate():
+        health = web.health()
+        assert health["state"] != "protected"
+        return "shop." in health["cause"]
+
+    wait_for("the status names the missing file", names_the_certificate, 60, 0.2)
+    repair(web, "shop.pem", "shop.key")
+
+
+@long
 def test_a_library_that_one_database_preloads(site):
     database, owner = PostgreSQL(site).protect(), site.nodes[0]
     owner.sh(f"cp {LIBRARIES}/auto_explain.so {LIBRARIES}/extra.so")

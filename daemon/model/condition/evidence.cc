@@ -80,6 +80,12 @@ std::vector<GroupVersion> group_versions(const Tree& tree) {
   return versions;
 }
 
+bool awaits_needs(const Tree& tree, const std::string& resource) {
+  const auto published = tree.get(resource_path(resource), resource::Published);
+  const std::string awaited = published_value(published, published_name::awaited_needs);
+  return !awaited.empty() && awaited != published_value(published, published_name::needs);
+}
+
 Evidence::Evidence(const Tree& tree, NodeId node)
     : node_(node), is_needed_(tree.get("cluster", cluster::FunctionalLevel) >= level_of_evidence) {
   const Tree::Key& key = tree.key(node_path(node));

@@ -27,6 +27,9 @@ struct GroupVersion {
 GroupVersion version_of_group(const Tree& tree, const std::string& group);
 std::vector<GroupVersion> group_versions(const Tree& tree);
 
+// True while the owner lists the needs of a resource for the first time. No check of another node covers them yet.
+bool awaits_needs(const Tree& tree, const std::string& resource);
+
 class Evidence {
  public:
   // Is empty if the node has joined again since it stored the evidence.

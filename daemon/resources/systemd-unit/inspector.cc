@@ -20,6 +20,8 @@ constexpr Duration inspection_interval = Duration::seconds(60), inspection_retry
 // A server with many databases is asked less often.
 constexpr int64_t pause_per_duration = 50;
 constexpr Duration step_timeout = Duration::seconds(20);
+// Planned stops wait for announced needs, so a hung inspection must not announce them forever.
+constexpr Duration announcement_max = Duration::seconds(120);
 
 }  // namespace
 
@@ -75,12 +77,18 @@ void UnitInspector::cancel() {
   }
 }
 
+void UnitInspector::end_announcement() {
+  if (std::exchange(announced_until_, Instant::infinite()) != Instant::infinite())
+    announce_needs(host_, "", unit_);
+}
+
 void UnitInspector::on_start(Duration started_at) {
   cancel();
   started_at_ = started_at;
   is_first_ = true;
   failures_ = 0;
   start_problem_.clear();
+  announced_until_.reset();
   hurry();
   host_.publish(published_name::checked, "0");
 }
@@ -100,6 +108,10 @@ void UnitInspector::begin_if_due(const std::string& control_group) {
   const Duration changed_at = packages::last_change();
   if (std::exchange(packages_changed_at_, changed_at) == changed_at && !is_periodic) return;
   if (is_periodic) due_ = Instant::infinite();
+  if (!announced_until_) {
+    announced_until_ = uptime_now() + announcement_max;
+    announce_needs(host_, command_, unit_);
+  }
   running_ = std::make_shared<Inspection>();
   Inspection& inspection = *running_;
   inspection.unit = unit_;
@@ -118,6 +130,7 @@ void UnitInspector::begin_if_due(const std::string& control_group) {
 }
 
 std::optional<std::vector<std::string>> UnitInspector::publish_result() {
+  if (announced_until_ && uptime_now() >= *announced_until_) end_announcement();
   if (!running_ || !running_->is_done) return std::nullopt;
   const auto done = running_;
   cancel();
@@ -159,6 +172,7 @@ std::optional<std::vector<std::string>> UnitInspector::publish_result() {
           : fmt::format("Cannot find out what the service needs on other nodes: {} (Show the cause with: "
                         "journalctl -u holdfastd)",
                         result.error().message));
+  end_announcement();
   host_.publish(published_name::checked, done->request.empty() ? "0" : done->request);
   // A server that has just started may not accept connections yet.
   failures_ = result ? 0 : failures_ + 1;

@@ -40,6 +40,7 @@ class UnitInspector {
  private:
   struct Inspection;
   void cancel();
+  void end_announcement();
 
   sdk::Host host_;
   std::string resource_, unit_, command_, request_;
@@ -48,6 +49,7 @@ class UnitInspector {
   bool is_first_ = true;
   int failures_ = 0;  // of the command, in a row
   Instant due_;
+  std::optional<Instant> announced_until_;  // Is empty until the first inspection of this start.
   std::shared_ptr<Inspection> running_;
 };
 

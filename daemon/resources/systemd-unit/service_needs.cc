@@ -242,6 +242,10 @@ Findings check_needs(const ServiceNeeds& needs, const std::string& command, cons
   return std::move(check.findings);
 }
 
+void announce_needs(const sdk::Host& host, const std::string& command, const std::string& unit) {
+  host.publish_if_set(published_name::awaited_needs, command.empty() ? "" : id_of(command, unit));
+}
+
 void publish_needs(const sdk::Host& host, const std::string& command, const std::string& unit,
                    const ServiceNeeds& needs) {
   host.publish(published_name::needs, id_of(command, unit));

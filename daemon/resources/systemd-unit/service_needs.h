@@ -38,6 +38,8 @@ struct Findings {
 Findings check_needs(const ServiceNeeds& needs, const std::string& command, const std::string& unit,
                      const std::string& source, Instant deadline);
 
+// Keeps a service with unknown needs from counting as protected. An empty command ends that.
+void announce_needs(const sdk::Host& host, const std::string& command, const std::string& unit);
 void publish_needs(const sdk::Host& host, const std::string& command, const std::string& unit,
                    const ServiceNeeds& needs);
 // In a preflight: returns the last published needs, unless the command or the unit has changed since.

@@ -145,6 +145,21 @@ TEST_F(TakeoverTest, PendingChecksAreAwaitedUntilTheyAreOverdue) {
   EXPECT_THAT(plan(stop_n1)->warnings, ElementsAre(HasSubstr("within two minutes")));
 }
 
+TEST_F(TakeoverTest, OnlyTheFirstListOfNeedsIsAwaited) {
+  add("db", 1);
+  const auto problem_with = [&](const std::vector<std::string>& published) {
+    change(Edit().set(resource_path("db"), resource::Published, published));
+    Edit edit;
+    write_evidence(tree, NodeId{2}, group_versions(tree), &edit);
+    change(edit);
+    return problem_of("db");
+  };
+  EXPECT_EQ(problem_with({"AwaitedNeeds=a"}), "node 'n2' is being checked");
+  EXPECT_EQ(problem_with({"AwaitedNeeds=a", "Needs=a"}), "");
+  EXPECT_EQ(problem_with({"AwaitedNeeds=b", "Needs=a"}), "node 'n2' is being checked");
+  EXPECT_EQ(problem_with({}), "");
+}
+
 TEST_F(TakeoverTest, AKnownProblemRefusesAndAPastFailureWarns) {
   add("db", 1);
   fail_on("db", 2);

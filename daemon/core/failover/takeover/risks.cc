@@ -150,6 +150,8 @@ std::map<NodeId, Risk> Standbys::risks_of(const failover::GroupFacts& group) con
   const GroupVersion version = version_of_group(tree, group.name);
   const bool needs_evidence =
       version.needs_evidence && tree.get("cluster", cluster::FunctionalLevel) >= level_of_evidence;
+  const bool has_unknown_needs =
+      std::ranges::any_of(wanted, [&](const std::string& name) { return awaits_needs(tree, name); });
   const bool is_service =
       failover::is_running(tree, group.name, now_.members) || failover::should_run(tree, group.name);
   const uint32_t severity_at_owner =
@@ -171,7 +173,8 @@ std::map<NodeId, Risk> Standbys::risks_of(const failover::GroupFacts& group) con
                               fmt::format("Correct the cause, then test it with: holdfast group move {} {}",
                                           shell_word(now_.relations().placed_with(group.name)),
                                           node_name(tree, node))});
-    if (needs_evidence && (standby.evidence.lacks(version) || now_.live.arriving.contains(node)))
+    if (needs_evidence &&
+        (has_unknown_needs || standby.evidence.lacks(version) || now_.live.arriving.contains(node)))
       keep_worst(&worst, now_.live.overdue.contains(node)
                              ? Risk{suspected, "has not finished its checks within two minutes",
                                     "Run the checks with: holdfast group drill " + shell_word(group.name)}
