@@ -38,9 +38,9 @@ class Configuration:
         """The programs and virtual IPs of a group. A network name has no running state that could be observed."""
         return self.members(group) & set(self.of_type(PROGRAM, ADDRESS))
 
-    def has_name_without_address(self, group: str) -> bool:
-        """Whether a network name of the group cannot start, for example after the deletion of its virtual IP."""
-        return any(not self.dependencies(name) & set(self.of_type(ADDRESS)) for name in self.members(group) & set(self.of_type(NAME)))
+    def names_without_address(self) -> set[str]:
+        """The network names that cannot start, for example after the deletion of their virtual IP."""
+        return {name for name in self.of_type(NAME) if not self.dependencies(name) & set(self.of_type(ADDRESS))}
 
     def dependencies(self, resource: str) -> set[str]:
         """The resource, and its direct and indirect dependencies."""

@@ -78,6 +78,8 @@ class Failures:
         self.was_at_threshold: dict[str, bool] = {}
         #: The services and nodes on which a failure may be final, because it does not affect the group.
         self.alone: set[tuple[str, str]] = set()
+        #: The network names that lack an address, and may have failed their group for that reason.
+        self.fatal_names: set[str] = set()
         self.in_repair: set[str] = set()
         #: The services that were added beside others or restarted, and have not run for PROVEN_SECONDS since then.
         self.unproven: set[str] = set()
@@ -103,6 +105,8 @@ class Failures:
         groups = {name: config.group_of(name) for name in config.resources}
         self.unproven |= {name for name, group in groups.items() if self._groups.get(name) != group and len(config.members(group)) > 1}
         self._groups = groups
+        self.fatal_names = {name for name in config.names_without_address()
+                            if name in self.fatal_names or config.resources[name].get("RestartAction", 2) == 2}
         for event in now.events[self._events_read:]:
             group = config.group_of(event.service)
             if event.kind in ("starting", "failed") and self._failed_on.get(group, event.node) != event.node:

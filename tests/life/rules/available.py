@@ -101,15 +101,14 @@ class Available(Rule):
     def running(now: Observation, group: str) -> set[str]:
         return set(filter(now.nodes_of, now.config.services(group)))
 
-    @staticmethod
-    def requirements_run(now: Observation, group: str, node: str) -> bool:
+    def requirements_run(self, now: Observation, group: str, node: str) -> bool:
         config = now.config
         for required in config.related(group, "Requires"):
             services = config.services(required)
             nodes = [node] if config.is_parallel(required) else now.members
             if not services or not all(map(config.is_wanted, config.members(required))) or not any(now.runs_on(services, name) for name in nodes):
                 return False
-            if config.has_name_without_address(required):
+            if config.members(required) & self.history.failures.fatal_names:
                 return False
         return True
 
