@@ -20,7 +20,7 @@ inline constexpr const char* config_files = "ConfigChecksums";
 // The database keeps the values with these prefixes while the unit is stopped.
 inline constexpr const char* main_program = "MainProgram";
 inline constexpr const char* needs = "Needs";
-// During the first inspection after a start: the value that Needs is going to have.
+// During the first inspection after a start or with a new command: the value that Needs is going to have.
 inline constexpr const char* awaited_needs = "AwaitedNeeds";
 
 // Of a file system. Space is a measurement, and never enters the database. It reads

@@ -17,6 +17,17 @@ def drill(service):
     return next(node for node in group["nodes"] if node["node"] == "n2")
 
 
+def await_unprotected(service, missing, timeout):
+    """Waits until the status names the missing thing. The service must not count as protected before that."""
+
+    def names_it():
+        health = service.health()
+        assert health["state"] != "protected"
+        return missing in health["cause"]
+
+    wait_for(f"the status names {missing}", names_it, timeout, 0.2)
+
+
 def repair(service, *missing):
     """Expects one problem for each missing thing, and follows the hints."""
     found = drill(service)
@@ -112,13 +123,7 @@ def test_a_new_service_is_not_protected_before_its_needs_are_known(site):
     owner.sh("cd /etc/ssl; cp certs/ssl-cert-snakeoil.pem shop.pem; cp private/ssl-cert-snakeoil.key shop.key\n"
              "sed -i '2a sleep 8' /usr/libexec/holdfast/needs/nginx\n"
              f"holdfast group create web --template address Address={web.address} Unit=nginx --yes; holdfast group online web --node n1")
-
-    def names_the_certificate():
-        health = web.health()
-        assert health["state"] != "protected"
-        return "shop." in health["cause"]
-
-    wait_for("the status names the missing file", names_the_certificate, 60, 0.2)
+    await_unprotected(web, "shop.", 60)
     repair(web, "shop.pem", "shop.key")
 
 
@@ -237,6 +242,7 @@ def test_a_check_that_cannot_run_is_a_note(site, script):
     web, owner = Nginx(site).protect(), site.nodes[0]
     owner.write("/usr/local/bin/needs", f"#!/bin/sh\n{script}\n", "755")
     owner.sh("holdfast resource set web-service NeedsCommand=/usr/local/bin/needs")
+    web.await_protected()  # A command that hangs is awaited until its timeout.
     assert "Note for n1" in owner.sh("holdfast group drill web")
     assert web.health()["state"] == "protected" and "hunter2" not in owner.sh("holdfast status --json")
     owner.sh("holdfast node pause n1 --drain --no-hold --wait 30")
@@ -250,3 +256,17 @@ def test_a_user_supplies_the_needs(site):
     owner.sh("touch /etc/licence; holdfast resource set web-service NeedsCommand=/usr/local/bin/needs")
     repair(web, "/etc/licence")
     assert "Cannot check all needs" in drill(web)["notes"][0]
+
+
+@long
+@pytest.mark.parametrize("old_command_hangs", [False, True])
+def test_a_new_command_is_awaited(site, old_command_hangs):
+    web, owner = Nginx(site).protect(), site.nodes[0]
+    if old_command_hangs:
+        owner.write("/usr/local/bin/old", "#!/bin/sh\ntouch /run/listing; sleep 1000\n", "755")
+        owner.sh("holdfast resource set web-service NeedsCommand=/usr/local/bin/old")
+        wait_for("the old command runs", lambda: owner.run("test -e /run/listing").returncode == 0, 30, 0.2)
+    owner.write("/usr/local/bin/needs", "#!/bin/sh\nsleep 8; echo file /etc/licence\n", "755")
+    owner.sh("touch /etc/licence; holdfast resource set web-service NeedsCommand=/usr/local/bin/needs")
+    await_unprotected(web, "/etc/licence", 45)
+    repair(web, "/etc/licence")

@@ -78,8 +78,7 @@ void UnitInspector::cancel() {
 }
 
 void UnitInspector::end_announcement() {
-  if (std::exchange(announced_until_, Instant::infinite()) != Instant::infinite())
-    announce_needs(host_, "", unit_);
+  if (std::exchange(announced_until_, std::nullopt)) host_.publish_if_set(published_name::awaited_needs, "");
 }
 
 void UnitInspector::on_start(Duration started_at) {
@@ -88,7 +87,7 @@ void UnitInspector::on_start(Duration started_at) {
   is_first_ = true;
   failures_ = 0;
   start_problem_.clear();
-  announced_until_.reset();
+  has_new_needs_ = true;
   hurry();
   host_.publish(published_name::checked, "0");
 }
@@ -98,7 +97,11 @@ bool UnitInspector::configure(const sdk::Context& context, const std::string& un
   if (std::exchange(unit_, unit) != unit) program_.clear();
   const std::string command = needs_command(context, unit), request = context.text(check_request);
   const bool is_requested = std::exchange(request_, request) != request;
-  if (std::exchange(command_, command) != command || is_requested) hurry();
+  if (std::exchange(command_, command) != command) {
+    cancel();
+    has_new_needs_ = true;
+  }
+  if (has_new_needs_ || is_requested) hurry();
   return is_requested;
 }
 
@@ -108,7 +111,7 @@ void UnitInspector::begin_if_due(const std::string& control_group) {
   const Duration changed_at = packages::last_change();
   if (std::exchange(packages_changed_at_, changed_at) == changed_at && !is_periodic) return;
   if (is_periodic) due_ = Instant::infinite();
-  if (!announced_until_) {
+  if (std::exchange(has_new_needs_, false)) {
     announced_until_ = uptime_now() + announcement_max;
     announce_needs(host_, command_, unit_);
   }

@@ -22,7 +22,8 @@ class UnitInspector {
 
   // Forgets the results of the previous start. `started_at` is a wall-clock time.
   void on_start(Duration started_at);
-  // Reads the properties. Returns true if holdfastd has requested an inspection since the last call.
+  // Reads the properties. A new needs command cancels the running inspection.
+  // Returns true if holdfastd has requested an inspection since the last call.
   bool configure(const sdk::Context& context, const std::string& unit);
   // Makes the next inspection due at once.
   void hurry() { due_ = {}; }
@@ -47,9 +48,10 @@ class UnitInspector {
   std::string program_, start_problem_, logged_;
   Duration started_at_, packages_changed_at_;
   bool is_first_ = true;
-  int failures_ = 0;  // of the command, in a row
+  bool has_new_needs_ = true;  // No inspection of this start has used the current command.
+  int failures_ = 0;           // of the command, in a row
   Instant due_;
-  std::optional<Instant> announced_until_;  // Is empty until the first inspection of this start.
+  std::optional<Instant> announced_until_;  // Is set while AwaitedNeeds is published.
   std::shared_ptr<Inspection> running_;
 };
 
