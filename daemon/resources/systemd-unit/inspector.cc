@@ -78,17 +78,21 @@ void UnitInspector::cancel() {
 }
 
 void UnitInspector::end_announcement() {
-  if (std::exchange(announced_until_, std::nullopt)) host_.publish_if_set(published_name::awaited_needs, "");
+  if (std::exchange(announced_until_, std::nullopt)) announce_needs(host_, "", unit_);
+}
+
+void UnitInspector::start_over() {
+  cancel();
+  has_new_needs_ = true;
+  hurry();
 }
 
 void UnitInspector::on_start(Duration started_at) {
-  cancel();
+  start_over();
   started_at_ = started_at;
   is_first_ = true;
   failures_ = 0;
   start_problem_.clear();
-  has_new_needs_ = true;
-  hurry();
   host_.publish(published_name::checked, "0");
 }
 
@@ -97,11 +101,8 @@ bool UnitInspector::configure(const sdk::Context& context, const std::string& un
   if (std::exchange(unit_, unit) != unit) program_.clear();
   const std::string command = needs_command(context, unit), request = context.text(check_request);
   const bool is_requested = std::exchange(request_, request) != request;
-  if (std::exchange(command_, command) != command) {
-    cancel();
-    has_new_needs_ = true;
-  }
-  if (has_new_needs_ || is_requested) hurry();
+  if (std::exchange(command_, command) != command) start_over();
+  if (is_requested) hurry();
   return is_requested;
 }
 

@@ -41,6 +41,7 @@ class UnitInspector {
  private:
   struct Inspection;
   void cancel();
+  void start_over();
   void end_announcement();
 
   sdk::Host host_;
@@ -51,7 +52,7 @@ class UnitInspector {
   bool has_new_needs_ = true;  // No inspection of this start has used the current command.
   int failures_ = 0;           // of the command, in a row
   Instant due_;
-  std::optional<Instant> announced_until_;  // Is set while AwaitedNeeds is published.
+  std::optional<Instant> announced_until_;  // Is empty unless new needs are awaited.
   std::shared_ptr<Inspection> running_;
 };
 

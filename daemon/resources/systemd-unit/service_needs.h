@@ -38,7 +38,7 @@ struct Findings {
 Findings check_needs(const ServiceNeeds& needs, const std::string& command, const std::string& unit,
                      const std::string& source, Instant deadline);
 
-// Keeps a service with unknown needs from counting as protected. A service without a command has no needs.
+// Keeps a service with unknown needs from counting as protected. An empty command ends that.
 void announce_needs(const sdk::Host& host, const std::string& command, const std::string& unit);
 void publish_needs(const sdk::Host& host, const std::string& command, const std::string& unit,
                    const ServiceNeeds& needs);
